@@ -50,9 +50,12 @@ bool Callers::look_up(Pair& pair) {
     if (services == nullptr || !services->lookup().knows(name_of(pair.service))) return false;
     Host& host = fleet_.host(pair.host);
     const std::string name = name_of(pair.service);
-    if (std::exchange(pair.daemon_start, host.daemon_starts) != host.daemon_starts)
+    if (std::exchange(pair.daemon_start, host.daemon_starts) != host.daemon_starts) {
+        // It may have been away only between two steps.
+        pair.away_at = std::max(pair.away_at, fleet_.world().now() - Fleet::kStep);
         pair.session =
             services->readers().attach({.who = "caller", .names = {name}}, [](const auto&) {});
+    }
     pair.list.emplace();
     for (const control::ServiceInstance& instance : host.daemon->choose(name)) {
         const HostIndex server = pair.list->emplace_back(fleet_.host_at(instance.address));

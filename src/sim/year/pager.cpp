@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <iterator>
 #include <utility>
+#include <vector>
 
 namespace grapevine::sim::year {
 namespace {
@@ -16,28 +17,49 @@ bool is_of_service(control::AlertKind kind) {
 
 }  // namespace
 
+void Pager::begin(Need need) {
+    need_ = need;
+    short_before_.clear();
+    for (const auto& [service, since] : short_since_) short_before_.insert(name_of(service));
+}
+
 std::optional<std::set<Pager::Alert>> Pager::scrape() {
-    std::optional<std::set<Alert>> alerts;
-    has_problems_ = false;
-    std::uint64_t most = 0;
-    // Only the daemons that reach the most members count.
+    std::vector<const control::StatusView*> views;
     for (const HostIndex host : fleet_.answering()) {
         control::Services& services = *fleet_.api(host);
-        if (fleet_.links().is_unplugged(host) || !services.lookup().is_settled()) continue;
-        const control::StatusView& status = services.status().view();
-        has_problems_ = has_problems_ || !status.problems.empty();
-        if (status.members < most) continue;
-        if (status.members > std::exchange(most, status.members) || !alerts) alerts.emplace();
-        for (const control::ProblemView& problem : status.problems) {
-            for (const control::Alert& alert : problem.alerts) {
-                const bool is_critical =
-                    is_of_service(alert.kind) || alert.kind == control::AlertKind::partition;
-                alerts->insert(
-                    {{alert.kind, is_critical ? alert.service : problem.id}, problem.id});
-            }
+        if (!fleet_.links().is_unplugged(host) && services.lookup().is_settled())
+            views.push_back(&services.status().view());
+    }
+    has_problems_ =
+        std::ranges::any_of(views, [](const auto* view) { return !view->problems.empty(); });
+    if (views.empty()) return std::nullopt;
+    const std::uint64_t most = std::ranges::max(views, {}, &control::StatusView::members)->members;
+    std::set<Alert> alerts;
+    for (const control::StatusView* view : views) {
+        // Except for testimony, only the daemons that reach the most members count.
+        const bool counts = view->members == most;
+        for (const control::CriticalAlert& alert : view->alerts) {
+            const Alert critical{{alert.kind, alert.service}, alert.id};
+            const bool is_reported = alert.is_due && (counts || alert.is_testified);
+            if (is_reported || (counts && alerts_.contains(critical))) alerts.insert(critical);
         }
+        if (counts) add_warnings(*view, alerts);
     }
     return alerts;
+}
+
+/// A warning keeps its first kind, and stays while its incident is listed.
+void Pager::add_warnings(const control::StatusView& view, std::set<Alert>& alerts) const {
+    for (const control::ProblemView& problem : view.problems) {
+        const auto is_of_it = [&](const Alert& each) { return each.first.name == problem.id; };
+        if (const auto open = std::ranges::find_if(alerts_, is_of_it); open != alerts_.end())
+            alerts.insert(*open);
+        for (const control::Alert& alert : problem.alerts) {
+            if (!is_of_service(alert.kind) && alert.kind != control::AlertKind::partition &&
+                std::ranges::none_of(alerts, is_of_it))
+                alerts.insert({{alert.kind, problem.id}, problem.id});
+        }
+    }
 }
 
 std::uint64_t Pager::working_instances(Service service, bool must_be_heard) {
@@ -69,7 +91,10 @@ void Pager::judge_page(const Subject& subject) {
     const std::string page = fmt::format("page '{} {}'", to_string(subject.kind), subject.name);
     ++card_.verdict.pages;
     const bool is_repeated = !paged_.try_emplace(subject, kEndOfTime).second;
-    if (need_ == Need::nobody) {
+    // A fleet of one host cannot have the instances that a service needs.
+    const bool is_old =
+        subject.kind == control::AlertKind::service_short && short_before_.contains(subject.name);
+    if (need_ == Need::nobody && !is_old) {
         card_.add(Score::needless, 1, page + ", although nobody is needed");
     } else if (is_repeated) {
         card_.add(Score::needless, 1, page + " for the second time");
@@ -88,7 +113,7 @@ void Pager::judge_silence(Service service) {
         return kind == control::AlertKind::partition ||
                (is_of_service(kind) && name == name_of(service));
     });
-    if (is_named) return;
+    if (is_named || now < jumped_at_ + kJumpAllowance) return;
     const Callers::Outage outage = callers_.longest_outage(service);
     if (outage.length > kQuietAllowance) {
         card_.add(Score::missed, kScrapePause / 1s, outage.text + ", and no alert names that");
@@ -102,6 +127,7 @@ void Pager::judge_silence(Service service) {
 void Pager::step() {
     const Moment now = fleet_.world().now();
     if (now < scrape_at_) return;
+    if (now > scrape_at_ + 1h) jumped_at_ = now;
     scrape_at_ = now + kScrapePause;
     auto present = scrape();
     if (!present) return;

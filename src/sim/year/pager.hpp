@@ -25,13 +25,15 @@ public:
     static constexpr Duration kShortageAllowance = std::chrono::minutes(5);
     /// An alert may outlast its cause by the minute after a relapse, and by the recovery.
     static constexpr Duration kOutlastAllowance = std::chrono::seconds(90);
+    /// Daemons take a jump of the clocks for a stall, after which they catch up before they page.
+    static constexpr Duration kJumpAllowance = std::chrono::seconds(10);
     static constexpr Duration kScrapePause = std::chrono::seconds(5);
 
     Pager(Fleet& fleet, const Callers& callers, Scorecard& card)
         : fleet_(fleet), callers_(callers), card_(card) {}
 
     /// The next episode begins.
-    void begin(Need need) { need_ = need; }
+    void begin(Need need);
     void step();
     /// No alert fires or waits.
     [[nodiscard]] bool is_calm() const { return alerts_.empty() && !has_problems_; }
@@ -46,11 +48,12 @@ private:
         std::string name;
         friend auto operator<=>(const Subject&, const Subject&) = default;
     };
-    /// A subject, and the id of its incident.
+    /// A subject, and the id of its alert.
     using Alert = std::pair<Subject, std::string>;
 
     /// Nothing if no daemon can be scraped.
     [[nodiscard]] std::optional<std::set<Alert>> scrape();
+    void add_warnings(const control::StatusView& view, std::set<Alert>& alerts) const;
     [[nodiscard]] std::uint64_t working_instances(Service service, bool must_be_heard);
     [[nodiscard]] bool has_cause(const Subject& subject);
     void judge_page(const Subject& subject);
@@ -64,7 +67,10 @@ private:
     /// one.
     std::map<Subject, Moment> paged_;
     std::map<Service, Moment> short_since_;
+    /// The services that were short when this episode began.
+    std::set<std::string> short_before_;
     Moment scrape_at_{};
+    Moment jumped_at_{};
     Need need_ = Need::nobody;
     bool has_problems_ = false;
 };

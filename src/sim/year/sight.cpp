@@ -21,6 +21,11 @@ void Sight::follow(HostIndex server) {
         fleet_.api(server) != nullptr && fleet_.links().carries_gossip(self_, server);
     if (std::exchange(seen.is_reached, is_reached) != is_reached) seen.path_changed_at = now;
     if (std::exchange(seen.is_heard, is_heard) != is_heard) seen.heard_changed_at = now;
+    // A machine can return behind a broken link, and a daemon can restart between two steps.
+    const Host& host = fleet_.host(server);
+    if (std::exchange(seen.is_on, host.is_on) != host.is_on) seen.path_changed_at = now;
+    if (std::exchange(seen.daemon_starts, host.daemon_starts) != host.daemon_starts && is_heard)
+        seen.heard_changed_at = now;
     if (!is_reached) seen.was_unreachable = true;
     if (is_heard && std::exchange(seen.was_unreachable, false)) seen.path_changed_at = now;
 }

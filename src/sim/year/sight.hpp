@@ -46,6 +46,8 @@ private:
     struct Server {
         bool is_reached = false;
         bool is_heard = false;
+        bool is_on = false;
+        std::uint32_t daemon_starts = 0;
         bool was_unreachable = false;
         Moment path_changed_at{};  ///< Or when the daemon of an unreachable machine returned.
         Moment heard_changed_at{};
