@@ -1,4 +1,6 @@
+#include <algorithm>
 #include <fmt/core.h>
+#include <map>
 
 #include "render/causes.hpp"
 #include "render/handler.hpp"
@@ -65,6 +67,10 @@ std::string fingerprint_of(const Selections& reads, const json::value& whole) {
     return fmt::format("{:016x}", hash_of(to_json(std::move(lists))));
 }
 
+/// Daemons see a recovery at different times, and one that has seen a relapse waits a minute
+/// longer.
+constexpr Duration kDisagreementTime = std::chrono::seconds(90);
+
 /// Any member can write anything to the shared map.
 bool has_lists_of(const Selections& reads, const json::value& lists) {
     return lists.is_object() && lists.get_object().size() == reads.size() &&
@@ -117,6 +123,10 @@ private:
             steady_at_.reset();
             pace_.look_at(context_.moment.now);
         }
+        const auto is_over = [&](const auto& each) {
+            return context_.moment.has_come(each.second);
+        };
+        if (std::erase_if(ended_elsewhere_, is_over) > 0) pace_.look_at(context_.moment.now);
         if (adopt_last_run()) {
             waits_since_ = kNever;
             pace_.look_at(context_.moment.now);
@@ -157,9 +167,12 @@ private:
             return false;
         adopted_ = done;
         if (done == fingerprint_of(spec_.reads, handled_)) return false;
-        // Our own rows have all fields.
         for (auto& list : lists.get_object()) {
+            for (const json::value& row : items_at(handled_, list.key()))
+                ended_elsewhere_[string_at(row, "id")] = context_.moment.now + kDisagreementTime;
             for (json::value& row : list.value().get_array()) {
+                ended_elsewhere_.erase(string_at(row, "id"));
+                // Our own rows have all fields.
                 for (const json::value& own : items_at(present_, list.key())) {
                     if (string_at(own, "id") != string_at(row, "id")) continue;
                     json::object whole = own.as_object();
@@ -194,6 +207,10 @@ private:
         for (const Selection& read : spec_.reads) {
             if (!read.is_due_only) continue;
             json::array& list = (*found)[read.name].get_array();
+            const auto is_ended = [&](const json::value& row) {
+                return ended_elsewhere_.contains(string_at(row, "id"));
+            };
+            list.erase(std::ranges::remove_if(list, is_ended).begin(), list.end());
             list = context_.view.due().with_unfinished(
                 list, items_at(handled_, read.name), steady_at_ ? Contact::fresh : Contact::steady);
             add_undelivered(list, items_at(undelivered_, read.name), items_at(handled_, read.name));
@@ -248,6 +265,8 @@ private:
     std::string cause_;  ///< Of `present_`.
     std::string last_done_;
     std::string adopted_;  ///< The fingerprint of the last run that `handled_` has followed.
+    /// The rows whose end another host has posted, and until when we do not contradict it.
+    std::map<std::string, Instant> ended_elsewhere_;
     Instant waits_since_ = kNever;
     std::optional<Instant> steady_at_;  ///< While the contact to the daemon is fresh.
     bool is_start_owed_;

@@ -205,6 +205,7 @@ struct Host : System {
                 list.emplace_back(problem.value()).as_object()["reason"] =
                     fmt::format("{} {}", name, overlay.now.time_since_epoch().count());
             }
+            if (own_alerts) return {{"index", 1}, {"problems", list}, {"alerts", *own_alerts}};
             if (overlay.alerts)
                 return {{"index", 1}, {"problems", list}, {"alerts", *overlay.alerts}};
             return {{"index", 1}, {"problems", list}};
@@ -292,6 +293,7 @@ struct Host : System {
     std::size_t writes_left = SIZE_MAX;
     std::string mount_point;
     std::string failing_path = "none";
+    std::optional<json::array> own_alerts;  ///< In place of those of the overlay.
     std::set<std::string> avoided;  ///< The hosts of the instances that its daemon does not choose.
     Duration choice_time = 1ms;
     bool is_choice_failing = false;

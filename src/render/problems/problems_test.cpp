@@ -220,6 +220,25 @@ TEST_F(DueAlerts, each_begins_and_ends_under_its_own_name) {
     EXPECT_EQ(reported(), Texts{"added x"});
 }
 
+TEST_F(DueAlerts, a_host_that_sees_the_recovery_later_does_not_post_the_alert_again) {
+    set_alerts({"db", "web"});
+    ASSERT_EQ(reported().size(), 2U);
+    const auto end_on_one_host = [&] {
+        Host& late = reporter == &hosts.front() ? hosts.back() : hosts.front();
+        late.own_alerts = alerts;
+        alerts->pop_back();
+        return &late;
+    };
+    Host* late = end_on_one_host();
+    EXPECT_EQ(reported(), Texts{"removed web"});
+    late->own_alerts.reset();
+    EXPECT_EQ(reported(), Texts{});
+    EXPECT_EQ(reported(), Texts{});
+    end_on_one_host();
+    EXPECT_EQ(reported(), Texts{"removed db"});
+    EXPECT_EQ(std::ranges::count(reported(), "added db"), 1) << "it still sees the outage";
+}
+
 TEST_F(DueAlerts, a_new_host_repeats_no_post_and_ends_what_others_have_posted) {
     set_alerts({"db", "web"});
     ASSERT_EQ(reported().size(), 2U);
