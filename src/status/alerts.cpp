@@ -17,7 +17,7 @@ std::map<Alerts::Key, Alerts::Finding> Alerts::findings_of(const Tallies& tallie
     std::map<Key, Finding> found;
     const bool is_isolated = view.is_isolated();
     for (const auto& [name, tally] : tallies) {
-        if (tally.is_optional || tally.is_excused()) continue;
+        if (tally.is_optional || (tally.is_excused() && tally.witnesses.empty())) continue;
         const bool is_known = !is_isolated || tally.lost == 0;
         const Key down{AlertKind::service_down, name};
         if (is_known && tally.has_outage()) {

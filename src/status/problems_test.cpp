@@ -415,10 +415,9 @@ TEST_F(IncidentsTest, an_alert_lasts_while_instances_only_start) {
 TEST_F(IncidentsTest, an_announced_maintenance_pages_after_its_end_with_its_reason) {
     add(2, "db", NoteKind::drained);
     host(2).instances.back().maintenance_until_ms = now_ms + 600'000;
-    host(9).bulletin.testimonies = {{.service = "db", .is_insistent = true}};
+    expected["db"].read_ms = now_ms;
     pass(600);
     EXPECT_TRUE(shown.problems.empty());
-    host(9).bulletin.testimonies.clear();
     pass(61);
     EXPECT_EQ(pages, Texts{"+service_down:db"});
     EXPECT_TRUE(shown.problems.at(0).reason.ends_with("its maintenance should be over: why"));
@@ -432,6 +431,14 @@ TEST_F(IncidentsTest, a_maintenance_counts_towards_needs_and_excuses_no_other_in
     kill(2);
     pass(61);
     EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
+TEST_F(IncidentsTest, a_maintenance_does_not_silence_callers_that_have_lost_another_instance) {
+    host(3).bulletin.windows = {{0, now_ms + 3'600'000, "db"}};
+    host(9).bulletin.testimonies = {{.service = "db", .is_insistent = true}};
+    pass(61);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+    EXPECT_EQ(shown.problems.size(), 1U);
 }
 
 TEST_F(IncidentsTest, a_standby_is_no_problem_and_no_primary) {

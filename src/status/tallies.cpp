@@ -106,7 +106,11 @@ Tallies tally_services(const Overview& overview) {
         tally.name = name;
         if (const auto found = overview.expected.find(name); found != overview.expected.end())
             apply_expectation(tally, found->second);
-        if (tally.is_retired || tally.is_excused()) tally.witnesses.clear();
+        // Hosts know which maintenance concerns their callers, except those of 0.4.0.
+        std::erase_if(tally.witnesses, [is_retired = tally.is_retired,
+                                        is_excused = tally.is_excused()](const Witness& each) {
+            return is_retired || (is_excused && each.host_id == kNobody);
+        });
         std::ranges::stable_partition(
             tally.witnesses, [](const Witness& each) { return each.testimony.is_insistent; });
         tally.verdict = verdict_of(tally);

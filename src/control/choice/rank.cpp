@@ -77,7 +77,9 @@ bool is_reached(const Evidence& evidence) {
 
 bool is_proven(const Evidence& evidence, bool has_daemon_ended) {
     if (evidence.port != Port::accepts || rank_of(evidence) > Rank::reserve) return false;
-    return evidence.check == Check::none ? has_daemon_ended : evidence.check != Check::pending;
+    if (evidence.check != Check::none) return evidence.check != Check::pending;
+    // A standby has an open port too.
+    return has_daemon_ended && !evidence.wishes.has_role_check;
 }
 
 Evidence evidence_in(const ServiceRow& row) {

@@ -615,9 +615,10 @@ TEST_F(OfferTest, the_first_address_is_given_up_after_three_misses_and_taken_bac
 
 TEST_F(OfferTest, an_open_port_proves_an_instance_only_if_its_daemon_has_ended) {
     add({2, 3});
-    report(3, {.is_restarting = true});
-    become({2, 3}, dead);
-    EXPECT_EQ(used(kRestartGrace + 1s), "23");
+    add({4}, {{std::string(control::kRoleCheckKey), "script"}});
+    for (const int host : {3, 4}) report(host, {.is_restarting = true});
+    become({2, 3, 4}, dead);
+    EXPECT_EQ(used(kRestartGrace + 1s), "234");
     EXPECT_EQ(selector.proven(), (std::set<Probes::Key>{{control::id_text(id(3)), "web"}}));
 }
 

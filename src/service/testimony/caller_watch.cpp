@@ -29,6 +29,34 @@ bool is_too_large(const std::vector<std::string>& tags) {
            });
 }
 
+/// Whether this host has announced a maintenance of the instance that has not ended. Once the
+/// program has ended, only its service is known.
+bool is_in_maintenance(const HostRecord& host, const std::string& service, const std::string& id,
+                       std::int64_t now_ms) {
+    const auto held = host.notes.find("");
+    if (held == host.notes.end()) return false;
+    const auto instance = host.instances.find(id);
+    const std::uint32_t number = instance == host.instances.end() ? 0 : instance->second.number;
+    const Bulletin bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
+    return std::ranges::any_of(bulletin.windows, [&](const MaintenanceWindow& window) {
+        return now_ms < window.until_ms && window.number == number &&
+               (number != 0 || window.service == service);
+    });
+}
+
+/// Whether the last instance that callers had is in an announced maintenance. That of another one
+/// does not excuse its end. If this host has seen none, any maintenance of the service does.
+bool is_announced(const HostRecords& hosts, const std::string& service, const Probes::Key& last,
+                  std::int64_t now_ms) {
+    if (last == Probes::Key()) {
+        return std::ranges::any_of(hosts, [&](const auto& each) {
+            return is_in_maintenance(each.second, service, "", now_ms);
+        });
+    }
+    const auto host = hosts.find(host_of(last.first));
+    return host != hosts.end() && is_in_maintenance(host->second, service, last.second, now_ms);
+}
+
 }  // namespace
 
 void CallerWatch::resume(Instant now, const Testimony& testimony) {
@@ -109,8 +137,9 @@ void CallerWatch::follow_instances(const control::ServiceList& list,
         const NoteKind kind = kind_of(*row);
         if (kind == NoteKind::starting) continue;
         has_begun = true;
-        question.last_instance = key_of(*row);
         is_on_purpose = kind == NoteKind::drained || kind == NoteKind::stopped;
+        if (!is_on_purpose || question.last_instance == Probes::Key())
+            question.last_instance = key_of(*row);
         if (!is_on_purpose) break;
     }
     // An instance that has only lost the tag has not been stopped.
@@ -158,7 +187,11 @@ void CallerWatch::judge(Instant now, const Key& key, Question& question) {
         question.has_had_instance = false;
     question.good_since =
         question.answer == Answer::good ? std::min(question.good_since, now) : kNever;
-    if (!question.has_had_instance || question.good_since <= now - kRecoveryTime) {
+    const bool is_planned = question.unserved_since != kNever &&
+                            question.answer == Answer::no_instance &&
+                            is_announced(catalogue_.host_table().records(), name,
+                                         question.last_instance, time_.ms_of(now));
+    if (!question.has_had_instance || is_planned || question.good_since <= now - kRecoveryTime) {
         question.unserved_since = kNever;
         question.lookups = 0;
         question.is_insistent = false;

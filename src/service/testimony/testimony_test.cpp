@@ -125,6 +125,30 @@ TEST_F(CallersTest, a_subscription_to_a_tag_misses_only_what_has_not_ended_on_pu
     EXPECT_EQ(said(), "testifies") << "it has lost the tag, and was not stopped";
 }
 
+TEST_F(CallersTest, a_maintenance_excuses_only_the_end_of_its_own_instance) {
+    const auto announce = [&](int host, Duration length) {
+        const Bulletin bulletin{.windows = {{0, time.ms_of(now + length), "web"}}};
+        catalogue.take_entry(now, {note_name(id(host), ""), encode(bulletin).value()});
+        remove(host);
+    };
+    add({2}, {}, "blue");
+    add({3}, {}, "green");
+    ask("", Asking::standing);
+    ask("blue");
+    announce(2, 1h);
+    pass(2s);
+    ask("blue");
+    EXPECT_EQ(said(), "nothing");
+    remove(3);
+    pass(2s);
+    EXPECT_EQ(said(), "testifies");
+    announce(3, 10s);
+    pass(2s);
+    EXPECT_EQ(said(), "nothing");
+    pass(10s);
+    EXPECT_EQ(said(), "testifies") << "its time is over";
+}
+
 TEST_F(CallersTest, an_instance_that_this_host_cannot_reach_is_none) {
     add({2});
     ask();
