@@ -124,10 +124,12 @@ TEST(Membership, a_member_that_returns_is_told_who_has_left_while_it_was_away) {
     EXPECT_EQ(told_at_return(2, 6), (std::vector<std::uint64_t>{10, 8}));
     view.kill(2, 6);
     EXPECT_TRUE(told_at_return(3, 7).empty()) << "only those that hear it themselves tell it";
+    // Otherwise it would be held dead for its many returns.
+    view.now += 1h;
     view.kill(2, 7);
     for (std::uint64_t member = 11; member < 11 + 65; ++member) leave(member);
     const auto told = told_at_return(2, 8);
-    EXPECT_EQ(told.size(), 64U);
+    ASSERT_EQ(told.size(), 64U);
     EXPECT_EQ(told.front(), 75U);
 }
 
