@@ -213,10 +213,9 @@ void EvidenceCollector::add_probes(const Subject& one, Evidence& evidence, Colle
     if (evidence.port == Evidence::Port::refuses && !is_tcp &&
         evidence.daemon != Evidence::Daemon::silent) {
         evidence.port = Evidence::Port::unasked;
-        // A daemon that has crashed or hangs has not named its ports of TCP, and cannot report the
-        // end of the program.
-        if ((instance.is_unwatched || instance.host_status == control::MemberStatus::suspect) &&
-            !one.host.statuses.is_restarting)
+        // A daemon that has crashed has not named its ports of TCP, and may have taken the program
+        // with it.
+        if (instance.is_unwatched && !one.host.statuses.is_restarting)
             evidence.daemon = Evidence::Daemon::in_doubt;
     }
     if (published.check) target.check = runnable(*published.check, one.row);

@@ -219,8 +219,6 @@ TEST_F(OfferTest, a_refusal_after_an_unannounced_end_leaves_a_last_resort_that_m
     ports[2] = PortAnswer::refuses;
     selector.take_paths(now, {{{.host = id(2), .is_overdue = true}, {id(3)}}});
     EXPECT_EQ(used(), "23") << "its daemon is only slow";
-    become({2}, control::MemberStatus::suspect);
-    EXPECT_EQ(used(), "3");
     control::MemberView crashed{id(2), "2", dead, 0, {address(0, 2), address(1, 2)}};
     crashed.is_refused = true;
     catalogue.take_member(now, crashed);
