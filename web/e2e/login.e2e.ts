@@ -86,9 +86,12 @@ test("the login survives a restart, and the history marks the time without a dae
   const seen = await openPage(bed.browser, proxy.url, "", await link());
   const { page } = seen;
   await heading(page, "All is well in demo");
+  // On a busy machine, the hang of the test before is long enough to be marked too.
+  const absences = page.getByRole("region", { name: "History" }).locator("li[data-event=stopped]");
+  const earlier = await absences.count();
   await bed.daemon.restart(() => page.getByText("The daemon has not answered").waitFor());
   await page.getByText("The daemon has not answered").waitFor({ state: "detached" });
-  await page.getByRole("region", { name: "History" }).locator("li[data-event=stopped]").waitFor();
+  await absences.nth(earlier).waitFor();
   await bed.daemon.ask("PUT", "/v1/overlays/demo/services/job", {});
   await page.getByRole("region", { name: "Services" }).getByText("1 of 1").waitFor();
   await expect.poll(() => page.locator(".banner").count()).toBe(0);

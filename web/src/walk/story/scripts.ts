@@ -149,7 +149,7 @@ const service: Script = {
     },
     {
       text: "Each web program reports to the daemon on its own machine. Gossip carries that to all others, and so to the client.",
-      run: kCrash, between: [200, 1700], shows: ["service"], only: to(0),
+      run: kCrash, between: [200, 1950], shows: ["service"], only: (message) => message.to === 0 && message.at_ms < 1700,
     },
     {
       text: "The client sends its requests to the three in turn. It only looks at its own list, and asks no registry on the way.",
@@ -181,7 +181,7 @@ const service: Script = {
     },
     {
       text: "Meanwhile Web 3 has not answered the usual checks. The others declare it dead and pass that on, about a second after the failure.",
-      run: kPowerCut, between: [12_884, 13_090], shows: ["dead"],
+      run: kPowerCut, between: [12_884, 13_090], shows: ["dead"], only: (message) => message.at_ms < 12_920,
     },
     {
       text: "The requests avoid Web 3. Members that keep lists, check on each other and pass on news: that is enough to keep a service reachable, without a central server.",
