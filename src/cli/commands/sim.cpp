@@ -185,7 +185,7 @@ private:
             return fail(ExitCode::usage, "a year has its own fleet and settings, and no trace",
                         "give only --seed, --admission and --json");
         }
-        console.err << "simulating a year; this takes a minute or two\n" << std::flush;
+        console.err << "simulating a year; this takes several minutes\n" << std::flush;
         const sim::year::Verdict verdict = sim::year::run_year(
             *seed, *has_admission ? sim::year::Admission::enforced : sim::year::Admission::off);
         console.out << (*is_json ? pretty(year_json(verdict, *seed))

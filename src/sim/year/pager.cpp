@@ -21,6 +21,11 @@ void Pager::begin(Need need) {
     need_ = need;
     short_before_.clear();
     for (const auto& [service, since] : short_since_) short_before_.insert(name_of(service));
+    // Nothing is scraped while quiet time is skipped, so every scrape may have met some fault.
+    std::erase_if(paged_, [&](const auto& each) {
+        const Subject& subject = each.first;
+        return std::ranges::count(alerts_, subject, &Alert::first) == 0 && !has_cause(subject);
+    });
 }
 
 std::optional<std::set<Pager::Alert>> Pager::scrape() {
