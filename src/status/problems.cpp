@@ -220,6 +220,9 @@ ProblemView instance_problem(InstanceState state, const Tally& tally,
         problem.text = fmt::format("{} crashed on {}", name, where);
         problem.cure = "read its log and start it again; if it is not needed: grapevine dismiss " +
                        shell_word(problem.id);
+        // An expected service would still be down after the dismissal.
+        if (tally.serving() == 0 && (tally.needs > 0 || tally.is_lost))
+            problem.cure += " && grapevine retire --service " + shell_word(name);
         problem.is_dismissable = true;
     } else if (state == InstanceState::flapping) {
         problem.kind = ProblemKind::service_flapping;

@@ -205,6 +205,16 @@ TEST_F(ProblemsTest, a_dismissal_ends_a_crash_but_not_the_next_one) {
     EXPECT_EQ(texts(), (Texts{"db crashed on h2", "- db has no available instance"}));
 }
 
+TEST_F(ProblemsTest, the_cure_of_a_crash_also_retires_a_service_that_would_stay_expected) {
+    add(2, "db", NoteKind::crashed);
+    EXPECT_TRUE(view().problems.at(0).cure.ends_with(": grapevine dismiss crashed:db"));
+    host(2).instances.back().needs = 1;
+    EXPECT_TRUE(view().problems.at(0).cure.ends_with(
+        ": grapevine dismiss crashed:db && grapevine retire --service db"));
+    add(3, "db");
+    EXPECT_TRUE(view().problems.at(0).cure.ends_with(": grapevine dismiss crashed:db"));
+}
+
 TEST_F(ProblemsTest, what_goes_on_or_does_not_exist_cannot_be_dismissed) {
     add(2, "web", NoteKind::failing);
     add(2, "payments", NoteKind::crashed);
