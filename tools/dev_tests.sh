@@ -3,10 +3,11 @@
 # shellcheck disable=SC2034  # dev_steps.sh reads these variables.
 
 DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
-CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
-    year asan-simulated mutations determinism)
-NAMED_STEPS=(platforms install upgrades old-programs calls site consul-clients grpc-clients
-    containers pipeline deploys alerts provisioning arm endurance year-admission seeds)
+CHECK_STEPS=(format workflows lint sanitizers fuzz asan mono lint-libraries
+    year mutations determinism)
+NAMED_STEPS=(tsan libraries platforms install upgrades old-programs calls site consul-clients
+    grpc-clients containers pipeline deploys alerts provisioning arm endurance asan-simulated
+    year-admission seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 
@@ -74,10 +75,7 @@ step_format() {
 
 # What the later steps need, so that their times are those of their tests.
 step_build() { build dev all grapevine-portable; }
-step_sanitizers() {
-    build asan
-    build tsan
-}
+step_sanitizers() { build asan; }
 
 # Unit tests that may read a real clock.
 step_unit() {
@@ -240,6 +238,7 @@ step_clients() { test_libraries --no-lint cpp python typescript; }
 
 # All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
 step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
+step_lint-libraries() { GRAPEVINE_CLIENTS=all test_libraries --only-lint; }
 step_mono() { test_libraries --no-lint csharp; }
 
 # The second run is for .NET; in the first, C# runs on Mono.
@@ -398,12 +397,12 @@ need_for_steps() {
     local step sections=(build test)
     for step in "$@"; do
         case $step in
-            workflows | libraries | old-programs | calls | platforms | consul-clients | containers)
+            workflows | *libraries | old-programs | calls | platforms | consul-clients | containers)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations | determinism) sections+=(sanitizers) ;;
             mono | pipeline | calls) sections+=(clients) ;;
-            libraries) sections+=(lint clients libraries) ;;
+            *libraries) sections+=(lint clients libraries) ;;
             old-programs) sections+=(clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
             upgrades) sections+=(released) ;;

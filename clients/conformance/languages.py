@@ -27,6 +27,7 @@ DEFAULT_LANGUAGES = [
     or not (CLIENTS / name / "conformance/named-only").exists()
 ]
 PATIENCE_SECONDS = 40
+_LINTED_BY_THEIR_BUILD = {"scala"}
 _GENERATED = {"node_modules", "dist", "target", "__pycache__"}
 
 
@@ -40,7 +41,7 @@ def environment(**more: str) -> dict[str, str]:
     return {**own, "GRAPEVINE_BINARY": BINARY, **more}
 
 
-def install(languages: list[str], lint: bool = False) -> list[str]:
+def install(languages: list[str], lint: bool = False, build: bool = True) -> list[str]:
     """Returns those whose toolchain is there, and reports the others."""
 
     def prepare(language: str) -> bool:
@@ -48,7 +49,8 @@ def install(languages: list[str], lint: bool = False) -> list[str]:
             print(f"LEFT OUT: {language}, which needs {' and '.join(missing)}", flush=True)
             return False
         stamp, sources = BUILT / language / "sources", _digest(language)
-        if not stamp.exists() or stamp.read_text() != sources:
+        is_built = stamp.exists() and stamp.read_text() == sources
+        if not is_built and (build or language in _LINTED_BY_THEIR_BUILD):
             shutil.rmtree(stamp.parent)
             _task(language, "install")
             stamp.write_text(sources)
@@ -68,7 +70,7 @@ def install(languages: list[str], lint: bool = False) -> list[str]:
 
 
 def drivers_of(languages: list[str]) -> dict[str, Path]:
-    """By their columns in the table."""
+    """By their names."""
     found = (
         path for name in languages for path in sorted((BUILT / name).glob("driver-*"), reverse=True)
     )

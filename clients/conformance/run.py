@@ -3,13 +3,11 @@
 
 import argparse
 import os
-import re
 import shutil
 import signal
 import subprocess
 import sys
 import time
-from pathlib import Path
 
 from adapters import adapters_of, check_adapters
 from browser import check_browser
@@ -18,7 +16,6 @@ from languages import (
     BUILT,
     CLIENTS,
     DEFAULT_LANGUAGES,
-    LANGUAGES,
     drivers_of,
     environment,
     install,
@@ -26,8 +23,6 @@ from languages import (
 from scenario import ERRORS, Driver, play
 
 SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
-PAGE = CLIENTS / "README.md"
-_TABLE = re.compile(r"^\| scenario .*\n(\|.*\n)*", re.M)
 
 
 def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, str]:
@@ -54,18 +49,6 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
     return {}
 
 
-def title_of(path: Path) -> str:
-    return path.read_text(encoding="utf-8-sig").partition("\n")[0].removeprefix("# ")
-
-
-def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
-    rows = [["scenario", *columns], ["---"] * (len(columns) + 1)]
-    for name in (name for name in results if name in SCENARIOS):
-        link = f"[{title_of(SCENARIOS[name])}](conformance/scenarios/{name}.txt)"
-        rows.append([link, *("NO" if each in results[name] else "yes" for each in columns)])
-    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
-
-
 def main() -> int:
     # A shell starts background jobs with SIGINT ignored, and the drivers would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -74,8 +57,11 @@ def main() -> int:
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
     parser.add_argument("--no-lint", action="store_true", help="run no linters")
-    parser.add_argument("--write", action="store_true", help=f"update the table in {PAGE.name}")
+    parser.add_argument("--only-lint", action="store_true", help="run only the linters")
     arguments = parser.parse_args()
+    if arguments.only_lint:
+        install(arguments.languages, lint=True, build=False)
+        return 0
     languages = install(arguments.languages, lint=not (arguments.only or arguments.no_lint))
     drivers = [Driver(*each) for each in drivers_of(languages).items()]
     results = {}
@@ -105,16 +91,7 @@ def main() -> int:
     finally:
         for driver in drivers:
             driver.program.kill()
-    print(table := table_of([driver.name for driver in drivers], results))
-    if any(results.values()):
-        return 1
-    if languages == LANGUAGES and not arguments.only and set(SCENARIOS) <= set(results):
-        page = _TABLE.sub(table, PAGE.read_text())
-        if arguments.write:
-            PAGE.write_text(page)
-        if page != PAGE.read_text():
-            sys.exit(f"error: {PAGE} shows another table: run {sys.argv[0]} --write")
-    return 0
+    return 1 if any(results.values()) else 0
 
 
 if __name__ == "__main__":
