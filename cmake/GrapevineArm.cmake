@@ -20,5 +20,4 @@ if(CMAKE_CROSSCOMPILING AND NOT GRAPEVINE_TESTS)
                         GTest::gtest_main)
   # No warnings: the tests pass small random numbers of 64 bits as sizes.
   target_compile_options(test_portable PRIVATE -O0 -w)
-  target_compile_definitions(test_portable PRIVATE GRAPEVINE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 endif()

@@ -89,7 +89,6 @@ function(grapevine_test program)
     target_compile_options(${program} PRIVATE $<$<CONFIG:Sanitize>:-O0>
                            "$<$<CONFIG:RelWithDebInfo>:${flags}>")
   endif()
-  target_compile_definitions(${program} PRIVATE GRAPEVINE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   gtest_discover_tests(${program} TEST_PREFIX ${ARG_PREFIX}/ DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES)
   # Lists do not survive gtest_discover_tests, so labels and the like are set by a file that ctest

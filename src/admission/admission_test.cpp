@@ -7,6 +7,7 @@
 #include "admission/orders.hpp"
 #include "base/random.hpp"
 #include "storage/checked.hpp"
+#include "support/checkout.hpp"
 #include "support/seeds.hpp"
 
 namespace grapevine::admission::admission_test {
@@ -353,7 +354,7 @@ TEST_F(Admitting, the_bytes_of_all_messages_stay_as_they_are) {
     std::string text;
     for (const Bytes& section : encode_sections(wire::native::SectionType::admission, all))
         text += to_hex(section);
-    std::ifstream file(GRAPEVINE_SOURCE_DIR "/tests/golden/native-v1/admission.hex");
+    std::ifstream file(grapevine::testing::checkout_path("tests/golden/native-v1/admission.hex"));
     std::string golden;
     for (std::string line; std::getline(file, line);) golden += line.starts_with('#') ? "" : line;
     EXPECT_EQ(text, golden);

@@ -14,6 +14,7 @@
 #include "api/json/openapi.hpp"
 #include "api/testing/bench.hpp"
 #include "api/testing/schema_check.hpp"
+#include "support/checkout.hpp"
 
 namespace grapevine::api::testing::routes_test {
 namespace {
@@ -328,7 +329,7 @@ TEST(Routes, an_answer_after_the_end_of_the_api_does_no_harm) {
 }
 
 std::string read_reference() {
-    std::ifstream file(GRAPEVINE_SOURCE_DIR "/docs/reference/api.md");
+    std::ifstream file(grapevine::testing::checkout_path("docs/reference/api.md"));
     return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 

@@ -9,6 +9,7 @@
 #include "runtime/files/files.hpp"
 #include "runtime/process/process.hpp"
 #include "runtime/process/process_output.hpp"
+#include "support/checkout.hpp"
 
 namespace grapevine::cli::run_test {
 namespace {
@@ -59,7 +60,7 @@ struct Mistake {
     std::string err;
 };
 
-class CommandLineMistake : public testing::TestWithParam<Mistake> {};
+class CommandLineMistake : public ::testing::TestWithParam<Mistake> {};
 
 TEST_P(CommandLineMistake, ends_with_code_2_and_a_cure) {
     const Ended outcome = grapevine(GetParam().arguments);
@@ -70,7 +71,7 @@ TEST_P(CommandLineMistake, ends_with_code_2_and_a_cure) {
 
 INSTANTIATE_TEST_SUITE_P(
     EachKind, CommandLineMistake,
-    testing::Values(
+    ::testing::Values(
         Mistake{{"mebmers"},
                 "error: 'grapevine mebmers' is not a command\n  cure: did you mean members?\n"},
         Mistake{{"record", "gte", "x"},
@@ -182,7 +183,8 @@ TEST(CommandLine, a_good_configuration_is_described_and_nothing_is_started) {
 
 TEST(CommandLine, the_reference_pages_name_every_command_and_flag) {
     const auto read = [](const std::string& name) {
-        return runtime::read_file(GRAPEVINE_SOURCE_DIR "/docs/reference/" + name, 1024 * 1024);
+        return runtime::read_file(grapevine::testing::checkout_path("docs/reference/" + name),
+                                  1024 * 1024);
     };
     const auto commands = read("cli.md");
     const auto settings = read("configuration.md");

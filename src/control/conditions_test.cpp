@@ -6,6 +6,8 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
+#include "support/checkout.hpp"
+
 namespace grapevine::control::conditions_test {
 namespace {
 
@@ -45,7 +47,7 @@ The subject is `OVERLAY`, or `OVERLAY/NAME` for a service or a member.
 {})";
 
 TEST(Conditions, the_reference_follows_from_the_table) {
-    const std::string path = GRAPEVINE_SOURCE_DIR "/docs/reference/conditions.md";
+    const std::string path = grapevine::testing::checkout_path("docs/reference/conditions.md");
     const std::string page =
         fmt::format(kPage, table_of(ConditionScope::daemon), table_of(ConditionScope::overlay),
                     table_of(ConditionScope::client));

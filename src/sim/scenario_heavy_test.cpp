@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "sim/scenario.hpp"
+#include "support/checkout.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
@@ -12,7 +13,7 @@ namespace grapevine::sim::scenario_heavy_test {
 namespace {
 
 Scenario load(const std::string& name) {
-    const std::string path = std::string(GRAPEVINE_SOURCE_DIR) + "/lab/scenarios/" + name + ".toml";
+    const std::string path = grapevine::testing::checkout_path("lab/scenarios/" + name + ".toml");
     std::ifstream file(path);
     EXPECT_TRUE(file.good()) << path;
     std::stringstream text;
@@ -129,8 +130,8 @@ TEST(Scenario, big_join) {
 
 TEST(ScenarioFile, every_shipped_file_has_a_test_and_a_description) {
     std::size_t count = 0;
-    for (const auto& entry : std::filesystem::directory_iterator(std::string(GRAPEVINE_SOURCE_DIR) +
-                                                                 "/lab/scenarios")) {
+    for (const auto& entry :
+         std::filesystem::directory_iterator(grapevine::testing::checkout_path("lab/scenarios"))) {
         if (entry.path().extension() != ".toml") continue;
         EXPECT_FALSE(load(entry.path().stem()).description.empty());
         ++count;

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "crypto/gossiperl/cipher.hpp"
+#include "support/checkout.hpp"
 #include "wire/gossiperl/codec.hpp"
 
 // The old protocol's bytes: 15 messages of known content and 43 datagrams recorded between the
@@ -15,7 +16,7 @@ namespace {
 namespace json = boost::json;
 
 json::object read_vectors(const std::string& name) {
-    std::ifstream file(std::string(GRAPEVINE_SOURCE_DIR) + "/tests/golden/gossiperl/" + name);
+    std::ifstream file(grapevine::testing::checkout_path("tests/golden/gossiperl/" + name));
     EXPECT_TRUE(file) << name;
     std::stringstream text;
     text << file.rdbuf();

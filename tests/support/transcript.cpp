@@ -7,6 +7,8 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
+#include "support/checkout.hpp"
+
 namespace grapevine::testing {
 namespace {
 
@@ -176,7 +178,7 @@ int run_transcript(const std::filesystem::path& file, const TranscriptHandler& h
 
 void run_transcripts(const std::filesystem::path& folder, std::string_view prefix,
                      const std::function<TranscriptHandler()>& make_handler) {
-    const std::filesystem::path root(GRAPEVINE_SOURCE_DIR);
+    const std::filesystem::path root(checkout_path(""));
     std::vector<std::filesystem::path> files;
     std::error_code failure;
     for (const auto& entry : std::filesystem::directory_iterator(root / folder, failure)) {

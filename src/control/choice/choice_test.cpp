@@ -10,7 +10,7 @@ namespace {
 
 /// This host is in zone f. Instance "f1" is on a host of that name in zone f; "l" is nearer than
 /// "a".
-struct ChoiceTest : testing::Test {
+struct ChoiceTest : ::testing::Test {
     Outlook outlook{.zone_label = "dc", .own_zone = "f", .zones = {"l", "a"}};
     std::deque<ServiceRow> rows;
 

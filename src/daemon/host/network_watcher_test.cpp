@@ -10,7 +10,7 @@
 namespace grapevine::daemon::network_watcher_test {
 namespace {
 
-class NetworkWatcherTest : public testing::Test {
+class NetworkWatcherTest : public ::testing::Test {
 protected:
     void locate(const std::string& bind) {
         watcher_->start();

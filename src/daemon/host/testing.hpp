@@ -18,7 +18,7 @@ inline Config config_in(const std::filesystem::path& folder) {
 }
 
 /// One started host with real sockets on loopback, asked as the API asks it.
-class HostTest : public testing::Test {
+class HostTest : public ::testing::Test {
 protected:
     HostTest() {
         bool is_started = false;

@@ -15,7 +15,7 @@
 namespace grapevine::daemon {
 
 /// A started pump on loopback that is alone in its overlay, with a disk that the test controls.
-class PumpTest : public testing::Test {
+class PumpTest : public ::testing::Test {
 protected:
     void SetUp() override {
         control::OverlaySpec spec;

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "daemon/settings/config_keys.hpp"
+#include "support/checkout.hpp"
 
 namespace grapevine::daemon::config_reference_test {
 namespace {
@@ -54,7 +55,7 @@ std::string config_reference() {
 }
 
 TEST(Config, the_reference_page_says_what_the_table_says) {
-    const std::string path = GRAPEVINE_SOURCE_DIR "/docs/reference/configuration.md";
+    const std::string path = grapevine::testing::checkout_path("docs/reference/configuration.md");
     std::ifstream file(path);
     std::stringstream content;
     content << file.rdbuf();

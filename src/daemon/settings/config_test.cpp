@@ -236,7 +236,7 @@ struct BadValue {
     std::string_view problem;
 };
 
-class ConfigValue : public testing::TestWithParam<BadValue> {};
+class ConfigValue : public ::testing::TestWithParam<BadValue> {};
 
 TEST_P(ConfigValue, is_refused_with_place_and_cure) {
     EXPECT_EQ(bad(GetParam().text), GetParam().problem);
@@ -244,7 +244,7 @@ TEST_P(ConfigValue, is_refused_with_place_and_cure) {
 
 INSTANTIATE_TEST_SUITE_P(
     EachKind, ConfigValue,
-    testing::Values(
+    ::testing::Values(
         BadValue{"workers = 0",
                  "/etc/g.toml:1:11: workers: 0 is out of range | write a whole "
                  "number from 1 to 64"},

@@ -14,7 +14,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-struct ServiceFolder : testing::Test {
+struct ServiceFolder : ::testing::Test {
     runtime::TemporaryDirectory folder = runtime::TemporaryDirectory::make("gv-services-").value();
     std::vector<Refusal> refusals;
     std::vector<ServiceFile> used;

@@ -4,6 +4,7 @@
 #include <limits>
 #include <sstream>
 
+#include "support/checkout.hpp"
 #include "wire/limits.hpp"
 #include "wire/native/announcement.hpp"
 #include "wire/native/codec.hpp"
@@ -18,7 +19,7 @@ namespace grapevine::wire::native::golden_test {
 namespace {
 
 std::string path_of(const std::string& name) {
-    return std::string(GRAPEVINE_SOURCE_DIR) + "/tests/golden/native-v1/" + name + ".hex";
+    return grapevine::testing::checkout_path("tests/golden/native-v1/" + name + ".hex");
 }
 
 /// The bytes of the file, without line ends and the comment in its first line.
