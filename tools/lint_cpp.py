@@ -4,12 +4,14 @@
 usage: tools/lint_cpp.py BUILD [JOBS]     (BUILD: a configured folder of clang, such as build/asan)
 
 The files of a module are checked as one unit, because most of the time goes into the headers that
-they share. A unit that has passed is checked again when its text or the rules have changed. The
-checks are in .clang-tidy. Exit code 0: no finding; 1: findings; 2: wrong use.
+they share. A unit that has passed is checked again when its text, the rules or clang-tidy have
+changed. Like ccache, all clones share that record; it is ~/.cache/grapevine/lint. The checks are in
+.clang-tidy. Exit code 0: no finding; 1: findings; 2: wrong use.
 """
 
 import hashlib
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -53,19 +55,27 @@ def compiler_flags(build: Path) -> list[str]:
     return list(flags)
 
 
-def fingerprint(unit: Path, flags: list[str]) -> str:
+def passed_folder() -> Path:
+    """Has an empty file for the fingerprint of each unit that has passed."""
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "grapevine/lint")
+
+
+def fingerprint(root: Path, unit: Path, flags: list[str]) -> str:
     """Of all that decides the findings. Comments count, because NOLINT is one."""
     text = subprocess.run(["clang++-19", "-E", "-C", *flags, unit], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, check=False).stdout
-    return hashlib.sha256(text + RULES.read_bytes() + Path(__file__).read_bytes()).hexdigest()
+    version = subprocess.run(["clang-tidy-19", "--version"], stdout=subprocess.PIPE,
+                             check=True).stdout
+    rules = version + RULES.read_bytes() + Path(__file__).read_bytes()
+    return hashlib.sha256(text.replace(bytes(root), b"") + rules).hexdigest()
 
 
 def lint_unit(root: Path, unit: Path, files: list[Path], flags: list[str]) -> str:
     """Returns the findings; empty if there are none."""
     unit.write_text("".join(f'#include "{root / path}"  // NOLINT\n' for path in files))
     flags = [*flags, f"-I{root / 'bench'}", "-w"]
-    passed, present = unit.with_suffix(".passed"), fingerprint(unit, flags)
-    if passed.is_file() and passed.read_text() == present:
+    passed = passed_folder() / fingerprint(root, unit, flags)
+    if passed.is_file():
         return ""
     names = "|".join(re.escape(str(path)) for path in files)
     done = subprocess.run(
@@ -73,7 +83,8 @@ def lint_unit(root: Path, unit: Path, files: list[Path], flags: list[str]) -> st
          unit, "--", *flags],
         text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     if done.returncode == 0:
-        passed.write_text(present)
+        passed.parent.mkdir(parents=True, exist_ok=True)
+        passed.touch()
         return ""
     return done.stdout or f"error: clang-tidy ended with {done.returncode} on {unit}\n"
 

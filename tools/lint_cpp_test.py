@@ -2,9 +2,11 @@
 """That the linter of C++ reports faults in new files, and only there."""
 
 import json
+import os
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import lint_cpp
 
@@ -14,6 +16,7 @@ FAULT = "inline double NAME(int a) { return 1.0 * (a / 2); }\n"
 class Lint(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(self.root / "cache")))
 
     def findings(self, files, exempt):
         root = self.root
@@ -42,6 +45,12 @@ class Lint(unittest.TestCase):
         files["src/b/old.hpp"] = "using N = int;\n"
         for _ in range(2):
             self.assertIn("bugprone-integer-division", self.findings(files, ["src/b/old.hpp"]))
+
+    def test_two_clones_share_what_has_passed(self):
+        for clone in (self.root / "first", self.root / "second"):
+            self.root = clone
+            self.assertEqual(self.findings({"src/a/new.cpp": "int f() { return 1; }\n"}, []), "")
+        self.assertEqual(len(list(lint_cpp.passed_folder().iterdir())), 1)
 
     def test_a_file_that_does_not_compile_is_a_finding(self):
         self.assertIn("new.cpp:1:", self.findings({"src/a/new.cpp": "nonsense\n"}, []))
