@@ -5,6 +5,7 @@
 #include "admission/exchange.hpp"
 #include "admission/introductions.hpp"
 #include "admission/orders.hpp"
+#include "admission/roll_call.hpp"
 #include "base/random.hpp"
 #include "storage/checked.hpp"
 #include "support/checkout.hpp"
@@ -19,7 +20,8 @@ using Taken = Ledger::Taken;
 using Action = control::AdmissionOrder::Action;
 
 PublicKey key(std::size_t number) {
-    return {static_cast<std::uint8_t>(number), static_cast<std::uint8_t>(number >> 8U), 1};
+    return {static_cast<std::uint8_t>(number), static_cast<std::uint8_t>(number >> 8U),
+            static_cast<std::uint8_t>(1 + (number >> 16U))};
 }
 MemberId id(std::size_t number) {
     return crypto::member_id_of(key(number));
@@ -64,13 +66,14 @@ struct Admitting : ::testing::Test {
     }
     Outcome<Draft> draft(control::AdmissionOrder order) {
         order.signer = to_base64url(chief.public_key());
-        return draft_rulings(ledger, hosts, order, 0);
+        return draft_rulings(ledger, entries, hosts, order, 0);
     }
 
     crypto::Identity chief = crypto::Identity::from_seed(key(1));
     crypto::Identity self = crypto::Identity::from_seed(key(2));
     Ledger::Setup setup{"prod", {chief.public_key()}, self.member()};
     Ledger ledger{setup, {}};
+    Register entries{ledger, {}};
     Sponsor sponsor{ledger, self, {}};
     Sponsor::Situation in_time{450'000, 450'000};
     storage::Batch batch;
@@ -170,7 +173,7 @@ TEST_F(Admitting, a_ledger_that_is_full_of_members_takes_evictions) {
     EXPECT_EQ(full.take(sign(eviction(key(2)))), Taken::full);
 }
 
-TEST_F(Admitting, passes_of_unknown_hosts_make_room) {
+TEST_F(Admitting, a_full_register_keeps_every_pass_until_its_invitation_is_withdrawn) {
     std::vector<storage::Entry> rows;
     Pass each = pass(0);
     for (std::size_t number = 1; number <= kPassesMax; ++number) {
@@ -178,12 +181,99 @@ TEST_F(Admitting, passes_of_unknown_hosts_make_room) {
         rows.push_back(row("pass/", each));
     }
     Ledger full(setup, rows);
-    for (int review = 0; review < 2; ++review) {
-        EXPECT_EQ(full.take(pass(0)), Taken::full);
-        full.forget_passes([known = id(1)](MemberId host) { return host == known; });
+    const auto review = [&] {
+        for (int count = 0; count < 2; ++count)
+            full.forget_passes([known = id(1)](MemberId host) { return host == known; });
+    };
+    review();
+    EXPECT_EQ(full.take(pass(0)), Taken::full);
+    EXPECT_EQ(Sponsor(full, self, {}).countersign(claim(0), in_time, batch).error(),
+              Reason::register_full);
+    full.take(sign({.kind = Kind::voided, .key = ticket().ticket.key}));
+    review();
+    EXPECT_EQ(full.passes().size(), 1U);
+}
+
+TEST_F(Admitting, the_register_takes_more_invitations_when_some_have_expired) {
+    std::vector<storage::Entry> rows;
+    Ticket each = ticket().ticket;
+    for (std::size_t number = 1; number <= kInvitationsMax; ++number) {
+        each.key = key(number);
+        rows.push_back(row("ticket/", each));
     }
-    EXPECT_EQ(full.take(pass(0)), Taken::news);
-    EXPECT_EQ(full.passes().size(), 2U);
+    Register full(ledger, rows);
+    const Ticket later =
+        issue_ticket(chief, "prod", {.expires_ms = 900'000, .sponsors = {key(1)}}, key(9)).ticket;
+    EXPECT_EQ(full.take(later, 0), Taken::full);
+    full.forget_expired(each.expires_ms);
+    Ticket widened = later;
+    ++widened.uses;
+    EXPECT_EQ(full.take(widened, each.expires_ms), Taken::forged);
+    EXPECT_EQ(full.take(later, each.expires_ms), Taken::news);
+    EXPECT_EQ(full.invitations().size(), 1U);
+}
+
+TEST_F(Admitting, a_comparison_brings_the_whole_register_and_then_ends) {
+    constexpr std::size_t kCount = 250;
+    for (std::size_t host = 1; host <= kCount; ++host) {
+        ledger.take(signed_by(self, "prod", Pass{claim(host, 300)}));
+        entries.enrol(id(host), 450'000);
+    }
+    entries.set_dispensable(id(7), true);
+    entries.take(ticket(1, 1).ticket, 0);
+    entries.follow(ledger.take_changes());
+    Ledger other(setup, {});
+    Register theirs(other, {});
+    for (Instant now{}; now < Instant(5s); now += 1s) {
+        for (Messages sent{Fingerprint{entries.fingerprint()}}; !sent.empty();) {
+            sent = entries.receive(now, 0, theirs.receive(now, 0, sent));
+            theirs.follow(other.take_changes());
+        }
+    }
+    EXPECT_EQ(theirs.receive(Instant(9s), 0, {Fingerprint{entries.fingerprint()}}).size(), 0U);
+    const Register restarted(other, rows_of(theirs.take_writes()));
+    EXPECT_EQ(restarted.fingerprint(), entries.fingerprint());
+    EXPECT_EQ(restarted.enrolment_of(id(7)), (Enrolment{id(7), 450'000, true}));
+    std::multiset<std::uint64_t> left;
+    for (const auto& each : restarted.invitations()) left.insert(each.uses_left);
+    EXPECT_EQ(left, (std::multiset<std::uint64_t>{1, 300 - kCount}));
+}
+
+TEST_F(Admitting, an_eviction_keeps_the_hosts_of_its_invitation_unless_they_are_gone) {
+    ledger.take(sign({.mode = Mode::enforce}));
+    for (std::size_t host = 1; host <= 50; ++host) {
+        ledger.take(pass(host));
+        hosts[id(host)] = {.key = key(host), .name = "a", .is_dispensable = host != 3};
+    }
+    hosts[id(2)].status = control::MemberStatus::alive;
+    EXPECT_TRUE(
+        draft({Action::evict, {"a"}}).error().message.starts_with("50 hosts have the name"));
+    const Draft made = draft({Action::evict, {control::id_text(id(1))}}).value();
+    EXPECT_EQ(made.rulings.size(), 4U);
+    EXPECT_EQ(made.withdrawal.kept.size(), 2U);
+    EXPECT_EQ(made.withdrawal.dropped, 47U);
+}
+
+TEST_F(Admitting, a_roll_call_asks_in_turn_until_each_member_has_shown_the_eviction) {
+    ledger.take(sign(eviction(key(0))));
+    RollCall call(ledger);
+    call.add({}, id(0));
+    std::vector<MemberId> living;
+    for (std::size_t host = 1; host <= RollCall::kRulingsPerRound + 1; ++host)
+        living.push_back(id(host));
+    std::set<MemberId> asked;
+    for (int round = 0; round < 2; ++round) {
+        const std::vector<MemberId> now_asked = call.advance(call.deadline(), living);
+        EXPECT_EQ(now_asked.size(), RollCall::kRulingsPerRound);
+        asked.insert(now_asked.begin(), now_asked.end());
+    }
+    EXPECT_EQ(asked.size(), living.size());
+    Ledger other(setup, {});
+    Exchange member(other, {});
+    member.receive({}, id(9), call.question());
+    call.hear(id(1), member.take_sends().at(id(9)));
+    call.hear(id(2), {Refused{}});
+    EXPECT_EQ(call.advance(call.deadline(), {id(1), id(2)}), std::vector{id(2)});
 }
 
 TEST_F(Admitting, the_largest_role_fits_a_datagram) {
@@ -334,6 +424,9 @@ TEST_F(Admitting, an_operator_signs_no_other_decision) {
     EXPECT_FALSE(follows_from({Action::admit, {"b"}}, member(1)));
     EXPECT_FALSE(follows_from({Action::admit, {"a"}, {"web"}}, member(1)));
     EXPECT_FALSE(follows_from({Action::evict, {"b"}}, eviction(key(1))));
+    EXPECT_FALSE(follows_from({Action::withdraw, {"b"}},
+                              {.kind = Kind::voided, .key = all_tickets_before(2)}));
+    EXPECT_FALSE(follows_from({Action::withdraw, {"*"}}, {.mode = Mode::off}));
     EXPECT_TRUE(follows_from({Action::admit, {"a"}}, member(1)));
 }
 
@@ -351,13 +444,19 @@ TEST_F(Admitting, the_bytes_of_all_messages_stay_as_they_are) {
                        Range{},
                        Sums{},
                        Want{{id(1)}}};
-    std::string text;
-    for (const Bytes& section : encode_sections(wire::native::SectionType::admission, all))
-        text += to_hex(section);
-    std::ifstream file(grapevine::testing::checkout_path("tests/golden/native-v1/admission.hex"));
-    std::string golden;
-    for (std::string line; std::getline(file, line);) golden += line.starts_with('#') ? "" : line;
-    EXPECT_EQ(text, golden);
+    const auto expect_golden = [](wire::native::SectionType type, const Messages& messages,
+                                  const std::string& name) {
+        std::string text;
+        for (const Bytes& section : encode_sections(type, messages)) text += to_hex(section);
+        std::ifstream file(grapevine::testing::checkout_path("tests/golden/native-v1/" + name));
+        std::string golden;
+        for (std::string line; std::getline(file, line);)
+            golden += line.starts_with('#') ? "" : line;
+        EXPECT_EQ(text, golden);
+    };
+    expect_golden(wire::native::SectionType::admission, all, "admission.hex");
+    expect_golden(wire::native::SectionType::host_register,
+                  {Enrolment{id(1), 450'000, true}, ticket().ticket}, "host_register.hex");
 }
 
 }  // namespace

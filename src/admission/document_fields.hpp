@@ -2,6 +2,7 @@
 
 #include "admission/documents.hpp"
 #include "admission/limits.hpp"
+#include "admission/messages.hpp"
 #include "base/fields.hpp"
 #include "base/limits.hpp"
 
@@ -79,6 +80,12 @@ void fields(auto& coder, Of<Pass> auto& pass) {
     coder.require("pass.sponsor", pass.sponsor < pass.claim.ticket.sponsors.size());
     coder.varint("pass.evictions", pass.evictions, kRulingsMax);
     coder.fixed("pass.signature", pass.signature);
+}
+
+void fields(auto& coder, Of<Enrolment> auto& enrolment) {
+    coder.fixed("enrolment.host", enrolment.host);
+    coder.varint("enrolment.since", enrolment.since_ms, INT64_MAX);
+    coder.flag("enrolment.is_dispensable", enrolment.is_dispensable);
 }
 
 }  // namespace grapevine::admission

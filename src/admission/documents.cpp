@@ -1,5 +1,6 @@
 #include "admission/documents.hpp"
 
+#include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <utility>
@@ -67,9 +68,13 @@ bool is_genuine(std::string_view overlay, const Ruling& ruling) {
     return is_signed(ruling.author, "ruling", overlay, ruling);
 }
 
+bool is_genuine(std::string_view overlay, const Ticket& ticket) {
+    return is_signed(ticket.author, "ticket", overlay, ticket);
+}
+
 bool is_genuine(std::string_view overlay, const Claim& claim) {
     return is_signed(claim.ticket.key, "claim", overlay, claim) &&
-           is_signed(claim.ticket.author, "ticket", overlay, claim.ticket);
+           is_genuine(overlay, claim.ticket);
 }
 
 bool is_genuine(std::string_view overlay, const Pass& pass) {
@@ -78,6 +83,10 @@ bool is_genuine(std::string_view overlay, const Pass& pass) {
 
 std::string to_text(const Ruling& ruling) {
     return to_base64url(encode_fields(ruling));
+}
+
+std::string to_text(const Ticket& ticket) {
+    return to_base64url(encode_fields(ticket));
 }
 
 std::string to_text(const SecretTicket& secret) {
@@ -91,6 +100,13 @@ Outcome<Ruling> parse_ruling(std::string_view text) {
                   "use the commands of the daemon's release", "rulings");
 }
 
+Outcome<Ticket> parse_terms(std::string_view text) {
+    auto ticket = decode_fields<Ticket>(from_base64url(text).value_or(Bytes()), "ticket");
+    if (ticket) return *std::move(ticket);
+    return refuse(Refusal::Code::invalid, "this is no ticket: " + describe(ticket.error()),
+                  "give it without its secret, as 'grapevine invite' does", "ticket");
+}
+
 Outcome<SecretTicket> parse_ticket(std::string_view text) {
     auto secret = decode_fields<SecretTicket>(from_base64url(text).value_or(Bytes()), "ticket");
     if (secret) return *std::move(secret);
@@ -98,8 +114,25 @@ Outcome<SecretTicket> parse_ticket(std::string_view text) {
                   "give the whole invitation to 'join', which sets the ticket", "ticket");
 }
 
+PublicKey all_tickets_before(std::uint64_t mode_epoch) {
+    PublicKey key{};
+    for (std::size_t at = 0; at < sizeof(mode_epoch); ++at)
+        key.at(key.size() - 1 - at) = static_cast<std::uint8_t>(mode_epoch >> (8 * at));
+    return key;
+}
+
+std::optional<std::uint64_t> mode_epoch_in(const PublicKey& key) {
+    std::uint64_t epoch = 0;
+    for (const std::uint8_t byte : key) epoch = epoch << 8U | byte;
+    return key == all_tickets_before(epoch) ? std::optional(epoch) : std::nullopt;
+}
+
 std::string invitation_id(const PublicKey& ticket) {
     return to_hex(ticket) + control::id_text(crypto::member_id_of(ticket)).substr(0, 4);
+}
+
+std::string short_invitation_id(const PublicKey& ticket) {
+    return invitation_id(ticket).substr(0, kShortInvitationIdBytes);
 }
 
 Outcome<PublicKey> parse_invitation_id(std::string_view text) {
@@ -107,7 +140,8 @@ Outcome<PublicKey> parse_invitation_id(std::string_view text) {
     std::ranges::copy(from_hex(text.substr(0, 2 * key.size())).value_or(Bytes()), key.begin());
     if (invitation_id(key) == text) return key;
     return refuse(Refusal::Code::invalid, "this is not the id of an invitation, or it is mistyped",
-                  "give its token, or copy the id that 'grapevine invite' has printed", "targets");
+                  "give the invitation itself, or an id that 'grapevine admission' lists",
+                  "targets");
 }
 
 std::string sentence_of(const Ruling& ruling) {
@@ -125,6 +159,7 @@ std::string sentence_of(const Ruling& ruling) {
         case Ruling::Kind::voided:
             break;
     }
+    if (mode_epoch_in(ruling.key)) return "all earlier invitations are withdrawn";
     return fmt::format("the invitation {} is withdrawn", invitation_id(ruling.key));
 }
 

@@ -27,7 +27,7 @@ struct Ruling {
         role,
         member,   ///< `key` is admitted as `name`, with `role.name`. It outranks a pass.
         evicted,  ///< `key` is out for good, and the passes that it has sponsored are void.
-        voided,   ///< The passes of the ticket `key` are void for good.
+        voided,   ///< The passes of the ticket `key` are void for good. See `all_tickets_before`.
     };
     Kind kind = Kind::mode;
     std::uint64_t epoch = 1;
@@ -98,17 +98,29 @@ struct Pass {
 
 /// Each checks all signatures in the document, but not whether its author is an operator.
 [[nodiscard]] bool is_genuine(std::string_view overlay, const Ruling& ruling);
+[[nodiscard]] bool is_genuine(std::string_view overlay, const Ticket& ticket);
 [[nodiscard]] bool is_genuine(std::string_view overlay, const Claim& claim);
 [[nodiscard]] bool is_genuine(std::string_view overlay, const Pass& pass);
 
 /// As base64url.
 [[nodiscard]] std::string to_text(const Ruling& ruling);
+[[nodiscard]] std::string to_text(const Ticket& ticket);
 [[nodiscard]] std::string to_text(const SecretTicket& secret);
 [[nodiscard]] Outcome<Ruling> parse_ruling(std::string_view text);
+[[nodiscard]] Outcome<Ticket> parse_terms(std::string_view text);
 [[nodiscard]] Outcome<SecretTicket> parse_ticket(std::string_view text);
+
+/// The key of a `voided` ruling that stands for every ticket with a lower `mode_epoch`, also for
+/// those that no member knows. Daemons of 0.4.0 pass such a ruling on, and do not obey it.
+[[nodiscard]] PublicKey all_tickets_before(std::uint64_t mode_epoch);
+/// The inverse; nothing for the key of one ticket.
+[[nodiscard]] std::optional<std::uint64_t> mode_epoch_in(const PublicKey& key);
 
 /// The key of a ticket for people. It has a checksum, because no daemon knows an unused ticket.
 [[nodiscard]] std::string invitation_id(const PublicKey& ticket);
+/// Its beginning, which is enough for a ticket in the register.
+inline constexpr std::size_t kShortInvitationIdBytes = 12;
+[[nodiscard]] std::string short_invitation_id(const PublicKey& ticket);
 [[nodiscard]] Outcome<PublicKey> parse_invitation_id(std::string_view text);
 
 /// What a ruling says, as a sentence for people.

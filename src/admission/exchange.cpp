@@ -11,21 +11,10 @@ namespace {
 
 /// With the two neighbours, all members get a ruling in a few hops, also if some are dead.
 constexpr std::size_t kFanout = 3;
-/// A part with so few rulings is sent whole: they fill one datagram.
-constexpr std::size_t kWholePartRulings = 6;
 /// A host has no papers when members have said so this often. Silence does not count, until it has
 /// lasted for a minute.
 constexpr int kWantDenials = 8;
 constexpr int kWantTries = 240;
-
-template <typename Visit>
-void visit_range(const Ledger& ledger, Range range, Visit visit) {
-    const auto& rulings = ledger.rulings();
-    for (auto each = rulings.lower_bound({range.first, Ruling::Kind::mode});
-         each != rulings.end() && each->first.first <= range.last(); ++each)
-        visit(static_cast<std::size_t>((each->first.first >> range.part_bits()) % Range::kParts),
-              each->second);
-}
 
 }  // namespace
 
@@ -35,15 +24,9 @@ void Exchange::receive(Instant now, MemberId from, const Messages& messages) {
             if (ledger_.take(ruling) != Ledger::Taken::stranger) return;
             refused_ = ruling;
             refused_at_ = now;
-            // This difference lasts until a person acts.
-            next_comparison_ = now + std::chrono::seconds(5);
+            comparison_.slow_down(now);
         },
         [&](const Pass& pass) { ledger_.take(pass); },
-        [&](const Fingerprint& theirs) {
-            if (theirs.sum != ledger_.fingerprint()) compare(now, from);
-        },
-        [&](const Range& range) { sends_[from].emplace_back(sums_of(range)); },
-        [&](const Sums& theirs) { repair(now, from, theirs); },
         [&](const Want& want) {
             for (const MemberId host : want.hosts) {
                 if (const auto granted = ledger_.verdict(host)) send_role(from, granted->role);
@@ -53,9 +36,12 @@ void Exchange::receive(Instant now, MemberId from, const Messages& messages) {
             sends_[from].emplace_back(Refused{Reason::unknown});
         },
         [&](const Refused& /*it has no further papers*/) { is_answered_ = true; },
-        [](const auto& /*of introductions only*/) {},
+        [](const auto& /*of comparisons, or of other sections*/) {},
     };
-    for (const Message& message : messages) std::visit(handle, message);
+    for (const Message& message : messages) {
+        std::visit(handle, message);
+        repair(now, from, message);
+    }
 }
 
 std::optional<PublicKey> Exchange::refused_author(Instant now) const {
@@ -67,42 +53,36 @@ std::optional<PublicKey> Exchange::refused_author(Instant now) const {
 // -- Rulings --
 
 void Exchange::introduce(MemberId peer) {
-    if (ledger_.is_in_use()) sends_[peer].emplace_back(sums_of({}));
+    if (ledger_.is_in_use()) sends_[peer].emplace_back(comparison_.sums_of({}));
 }
 
-void Exchange::compare(Instant now, MemberId with) {
-    if (now < next_comparison_) return;
-    next_comparison_ = now + kPause;
-    sends_[with].emplace_back(sums_of({}));
+void Exchange::repair(Instant now, MemberId to, const Message& message) {
+    Messages answer;
+    const std::vector<std::uint64_t> slots = comparison_.take(now, message, answer);
+    for (Message& each : answer) sends_[to].push_back(std::move(each));
+    const auto& rulings = ledger_.rulings();
+    for (const std::uint64_t slot : slots) {
+        for (auto each = rulings.lower_bound({slot, Ruling::Kind::mode});
+             each != rulings.end() && each->first.first == slot; ++each)
+            send_ruling(to, each->second.ruling);
+    }
 }
 
-Sums Exchange::sums_of(Range range) const {
-    Sums sums{range};
-    visit_range(ledger_, range,
-                [&](std::size_t part, const auto& held) { sums.parts.at(part) += held.mark; });
-    return sums;
+void Exchange::send_ruling(MemberId to, const Ruling& ruling) {
+    if (ruling.kind == Ruling::Kind::member) send_role(to, ruling.role.name);
+    if (ruling.kind >= Ruling::Kind::evicted) send_confirmations(to, ruling);
+    sends_[to].emplace_back(ruling);
 }
 
-void Exchange::repair(Instant now, MemberId to, const Sums& theirs) {
-    const Range range = theirs.range;
-    const Sums ours = sums_of(range);
-    std::array<std::vector<const Ruling*>, Range::kParts> differing;
-    visit_range(ledger_, range, [&](std::size_t part, const auto& held) {
-        if (ours.parts.at(part) != theirs.parts.at(part))
-            differing.at(part).push_back(&held.ruling);
-    });
-    for (std::size_t part = 0; part < Range::kParts && repairs_.has_any(now); ++part) {
-        const auto& rulings = differing.at(part);
-        if (rulings.size() > kWholePartRulings && range.depth < Range::kDepthMax) {
-            sends_[to].emplace_back(Range{static_cast<std::uint8_t>(range.depth + 1),
-                                          range.first | std::uint64_t{part} << range.part_bits()});
-            continue;
-        }
-        repairs_.charge(static_cast<double>(rulings.size()));
-        for (const Ruling* const ruling : rulings) {
-            if (ruling->kind == Ruling::Kind::member) send_role(to, ruling->role.name);
-            sends_[to].emplace_back(*ruling);
-        }
+/// The other side of a partition can reach `Ruling::after` with rulings of its own. It would then
+/// put out the hosts that stay, until their rulings arrive.
+void Exchange::send_confirmations(MemberId to, const Ruling& voiding) {
+    if (ledger_.grant_count() < voiding.after) return;
+    for (const auto& [subject, held] : ledger_.rulings()) {
+        if (subject.second != Ruling::Kind::member || !held.ruling.ticket) continue;
+        const auto against = ledger_.rulings_against(MemberId(subject.first));
+        if (std::ranges::any_of(against, [&](const Ruling* each) { return *each == voiding; }))
+            send_ruling(to, held.ruling);
     }
 }
 
@@ -124,10 +104,7 @@ void Exchange::follow(const Ledger::Changes& changes, std::vector<MemberId> neig
     if (changes.rulings.empty()) return;
     std::ranges::copy(pick_(kFanout), std::back_inserter(neighbours));
     for (const MemberId to : std::set(neighbours.begin(), neighbours.end())) {
-        for (const Ruling& ruling : changes.rulings) {
-            if (ruling.kind == Ruling::Kind::member) send_role(to, ruling.role.name);
-            sends_[to].emplace_back(ruling);
-        }
+        for (const Ruling& ruling : changes.rulings) send_ruling(to, ruling);
     }
 }
 

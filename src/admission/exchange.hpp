@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "admission/comparison.hpp"
 #include "admission/ledger.hpp"
 #include "base/time.hpp"
-#include "base/token_bucket.hpp"
 
 namespace grapevine::admission {
 
-/// Keeps the ledgers of members equal. A machine (protocol/machine.hpp).
+/// Keeps the rulings of members equal. A machine (protocol/machine.hpp).
 ///
 /// A new ruling is pushed at once. Pings carry a fingerprint of all rulings, and members that
 /// differ narrow the difference down by ranges of slots. A pass is asked for when its host is first
@@ -61,9 +61,9 @@ private:
     static constexpr double kRepairsPerSecond = 400;
     static constexpr Duration kPause = std::chrono::milliseconds(250);
 
-    void compare(Instant now, MemberId with);
-    [[nodiscard]] Sums sums_of(Range range) const;
-    void repair(Instant now, MemberId to, const Sums& theirs);
+    void repair(Instant now, MemberId to, const Message& message);
+    void send_ruling(MemberId to, const Ruling& ruling);
+    void send_confirmations(MemberId to, const Ruling& voiding);
     void send_role(MemberId to, std::string_view name);
     void ask(MemberId to, MemberId host);
     /// True if nothing is missing any more.
@@ -74,8 +74,7 @@ private:
     std::map<MemberId, Wanted> wanted_;
     Instant next_want_{};
     bool is_answered_ = false;  ///< Since the last round of requests.
-    Instant next_comparison_{};
-    TokenBucket repairs_{kRepairsPerSecond, kRepairsPerSecond};
+    Comparison comparison_{ledger_.marks(), kRepairsPerSecond};
     std::optional<Ruling> refused_;
     Instant refused_at_{};
     std::map<MemberId, Messages> sends_;

@@ -16,7 +16,7 @@ Messages Introductions::mode_and_papers(MemberId host) const {
 
 const Ticket* Introductions::open_ticket(const wire::MemberRecord& own) const {
     if (!ticket_ || ledger_.is_evicted(own.member)) return nullptr;
-    // A host that is shut out does not get the rulings that make its pass void.
+    // A host that is shut out may lack rulings without which its pass is not void yet.
     const auto held = ledger_.passes().find(own.member);
     const bool is_replaced = refusal_ && held != ledger_.passes().end() &&
                              held->second.pass.claim.ticket != ticket_->ticket;
@@ -92,9 +92,18 @@ Messages Introductions::answer(Instant now, const Claim& claim, const Sponsor::S
     if (granted && granted->name == claim.name) return mode_and_papers(host);
     if (granted) return turn_away({claim.key, claim.name, Reason::renamed, now});
     const auto pass = sponsor_.countersign(claim, situation, batch);
-    if (!pass) return turn_away({claim.key, claim.name, pass.error(), now});
+    if (!pass) {
+        const auto held = knocking_.find(host);
+        const bool is_invited = (held != knocking_.end() && held->second.ticket == claim.ticket) ||
+                                (ledger_.is_operator(claim.ticket.author) &&
+                                 is_genuine(ledger_.setup().overlay, claim));
+        return turn_away({claim.key, claim.name, pass.error(), now, false,
+                          is_invited ? std::optional(claim.ticket) : std::nullopt});
+    }
     Messages messages = mode_and_papers(host);
     messages.emplace_back(*pass);
+    // Now, because the host can keep its pass and show it only much later.
+    ledger_.take(*pass);
     return messages;
 }
 
@@ -108,7 +117,11 @@ Messages Introductions::notice_for(MemberId host) const {
 Messages Introductions::turn_away(Knocking host) {
     const MemberId id = crypto::member_id_of(host.key);
     Messages messages = mode_and_papers(id);
+    // Anybody can forge a refusal, so a host that has company believes only these.
+    for (const Ruling* const ruling : ledger_.rulings_against(id)) messages.emplace_back(*ruling);
     messages.emplace_back(Refused{host.reason});
+    if (const auto held = ledger_.passes().find(id); held != ledger_.passes().end() && !host.ticket)
+        host.ticket = held->second.pass.claim.ticket;
     remember(std::move(host));
     return messages;
 }
@@ -136,6 +149,10 @@ void Introductions::remember(Knocking host) {
     const auto held = knocking_.find(id);
     if (held != knocking_.end() && held->second.is_signed && held->second.name == host.name)
         host.is_signed = true;
+    if (held != knocking_.end() && host.at - held->second.at < kKnockPauseMax) {
+        host.first_at = held->second.first_at;
+        if (!host.ticket) host.ticket = held->second.ticket;
+    }
     knocking_[id] = std::move(host);
     if (knocking_.size() > kKnockingHostsMax)
         knocking_.erase(std::ranges::min_element(knocking_, {},

@@ -22,12 +22,17 @@ namespace grapevine::admission {
 /// Of a refused host, only its genuine documents and its entry in `knocking` are kept.
 class Introductions {
 public:
+    /// A refused host tries again sooner than this.
+    static constexpr Duration kKnockPauseMax = std::chrono::minutes(1);
+
     struct Knocking {
         PublicKey key{};
         std::string name;
         Reason reason = Reason::unknown;
         Instant at{};
-        bool is_signed = false;  ///< By the host itself. A claim is not.
+        bool is_signed = false;          ///< By the host itself. A claim is not.
+        std::optional<Ticket> ticket{};  ///< That it has shown, if an operator has signed it.
+        Instant first_at = at;
     };
     /// What one section has said about its sender.
     struct Heard {
@@ -57,7 +62,7 @@ public:
     /// Lists the sender of a refused packet if its record there shows that it cannot introduce
     /// itself.
     void note_unfit(Instant now, MemberId sender, const wire::Packet& packet);
-    /// A member has accepted us.
+    /// The last refusal is outdated.
     void accepted() { refusal_.reset(); }
 
     /// For the first start of a host. It believes only its sponsor until it knows the evictions of

@@ -62,6 +62,15 @@ std::uint32_t mark_of_operators(const std::vector<PublicKey>& operators) {
     return static_cast<std::uint32_t>(sum);
 }
 
+std::optional<PublicKey> enforcer_in(const std::vector<storage::Entry>& stored) {
+    const auto row =
+        std::ranges::find(stored, ruling_row(Kind::mode, kNobody), &storage::Entry::key);
+    if (row == stored.end()) return std::nullopt;
+    const auto ruling =
+        decode_fields<Ruling>(storage::checked_value(*row).value_or(ByteView()), "ruling");
+    return ruling && ruling->mode == Mode::enforce ? std::optional(ruling->author) : std::nullopt;
+}
+
 Ledger::Ledger(Setup setup, const std::vector<storage::Entry>& stored)
     : setup_(std::move(setup)), mode_(setup_.is_required ? Mode::enforce : Mode::off) {
     for (const storage::Entry& entry : stored) {
@@ -121,9 +130,12 @@ void Ledger::hold(const Ruling& ruling) {
     if (is_new && is_grant(ruling)) ++grant_count_;
     if (is_new && ruling.kind == Kind::evicted) ++eviction_count_;
     if (ruling.after > grant_count_) thresholds_.insert(ruling.after);
-    fingerprint_ -= found->second.mark;
+    const std::uint64_t slot = found->first.first;
+    const std::uint64_t others = marks_.at(slot) - found->second.mark;
     found->second = {ruling, mix64(fnv1a(ruling.signature))};
-    fingerprint_ += found->second.mark;
+    marks_.set(slot, others + found->second.mark);
+    if (const auto epoch = mode_epoch_in(ruling.key); epoch && ruling.kind == Kind::voided)
+        sweeps_[*epoch] = &found->second.ruling;
     index_[MemberId(found->first.first)].at(to_bits(ruling.kind)) = &found->second.ruling;
 }
 
@@ -161,10 +173,13 @@ Ledger::Taken Ledger::take(const Pass& pass) {
 void Ledger::forget_passes(const std::function<bool(MemberId)>& is_known) {
     for (auto next = passes_.begin(); next != passes_.end();) {
         const auto each = next++;
-        const bool is_unused = each->first != setup_.self && !is_known(each->first);
+        const bool has_ended =
+            is_evicted(each->first) || is_void(each->second) || GV_MUTANT(forget_passes);
+        const bool is_unused = has_ended && each->first != setup_.self && !is_known(each->first);
         if (!std::exchange(each->second.is_unused, is_unused) || !is_unused) continue;
         changes_.batch.writes.push_back(
             {bucket_of(setup_.overlay), pass_row(each->first), std::nullopt});
+        changes_.hosts.insert(each->first);
         passes_.erase(each);
     }
 }
@@ -180,7 +195,7 @@ void Ledger::check_invariants() const {
         grants += is_grant(held.ruling) ? 1U : 0U;
         evictions += held.ruling.kind == Kind::evicted ? 1U : 0U;
     }
-    assert(marks == fingerprint_ && grants == grant_count_ && evictions == eviction_count_);
+    assert(marks == marks_.sum() && grants == grant_count_ && evictions == eviction_count_);
     assert(rulings_.size() <= kRulingsMax && grants <= kGrantsMax && passes_.size() <= kPassesMax);
 }
 
@@ -200,12 +215,44 @@ const Ruling* Ledger::find_role(std::string_view name) const {
     return ruling != nullptr && ruling->role.name == name ? ruling : nullptr;
 }
 
+bool Ledger::is_voided_by(const HeldPass& held, auto is_meant) const {
+    for (const Ruling* const ruling :
+         {find(Kind::voided, held.ticket), find(Kind::evicted, held.sponsor)}) {
+        if (ruling != nullptr && is_meant(*ruling)) return true;
+    }
+    return std::any_of(sweeps_.upper_bound(held.pass.claim.ticket.mode_epoch), sweeps_.end(),
+                       [&](const auto& sweep) { return is_meant(*sweep.second); });
+}
+
 bool Ledger::is_void(const HeldPass& held) const {
-    const auto acts = [this](const Ruling* ruling) {
-        return ruling != nullptr &&
-               (grant_count_ >= ruling->after || GV_MUTANT(void_before_grants));
-    };
-    return acts(find(Kind::voided, held.ticket)) || acts(find(Kind::evicted, held.sponsor));
+    return is_voided_by(held, [this](const Ruling& ruling) {
+        return grant_count_ >= ruling.after || GV_MUTANT(void_before_grants);
+    });
+}
+
+std::vector<const Ruling*> Ledger::rulings_against(MemberId host) const {
+    std::vector<const Ruling*> found;
+    const auto held = passes_.find(host);
+    if (held == passes_.end()) return found;
+    is_voided_by(held->second, [&](const Ruling& ruling) {
+        found.push_back(&ruling);
+        return false;
+    });
+    return found;
+}
+
+bool Ledger::is_withdrawn(const Ticket& ticket) const {
+    return find(Kind::voided, crypto::member_id_of(ticket.key)) != nullptr ||
+           sweeps_.upper_bound(ticket.mode_epoch) != sweeps_.end() ||
+           std::ranges::all_of(ticket.sponsors, [this](const PublicKey& key) {
+               return is_evicted(crypto::member_id_of(key));
+           });
+}
+
+const Pass* Ledger::valid_pass(MemberId host) const {
+    const auto held = passes_.find(host);
+    const bool is_valid = held != passes_.end() && !is_evicted(host) && !is_void(held->second);
+    return is_valid ? &held->second.pass : nullptr;
 }
 
 Ledger::Verdict Ledger::verdict(MemberId host) const {
@@ -252,9 +299,8 @@ Messages Ledger::papers_of(MemberId host) const {
     for (const Kind kind : {Kind::evicted, Kind::member}) {
         if (const Ruling* const ruling = find(kind, host)) return {*ruling};
     }
-    const auto held = passes_.find(host);
-    if (held == passes_.end() || is_void(held->second)) return {};
-    return {held->second.pass};
+    const Pass* const pass = valid_pass(host);
+    return pass != nullptr ? Messages{*pass} : Messages();
 }
 
 }  // namespace grapevine::admission

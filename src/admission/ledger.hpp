@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "admission/comparison.hpp"
 #include "admission/messages.hpp"
 #include "storage/batch.hpp"
 #include "wire/messages.hpp"
@@ -22,11 +23,14 @@ namespace grapevine::admission {
 /// What a record announces of the operators that its member names. Their order does not count.
 [[nodiscard]] std::uint32_t mark_of_operators(const std::vector<PublicKey>& operators);
 
+/// The author of the stored ruling that enforces admission, if there is one.
+[[nodiscard]] std::optional<PublicKey> enforcer_in(const std::vector<storage::Entry>& stored);
+
 /// The rulings and passes that this member holds, and the verdicts that follow from them.
 ///
 /// A verdict depends on no clock, and not on the order in which rulings have arrived. A document
 /// is judged once, when it is new: what was stored outlives the right of its author to sign.
-/// All members hold all rulings. They hold a pass only while they know its host.
+/// A pass is held for as long as it counts, so whoever can return can be evicted.
 ///
 /// A refused document changes nothing. Limits: kRulingsMax, kGrantsMax, kPassesMax.
 class Ledger {
@@ -76,7 +80,8 @@ public:
     [[nodiscard]] Taken judge(const Ruling& ruling) const;
     Taken take(const Ruling& ruling);
     Taken take(const Pass& pass);
-    /// Forgets the passes of hosts that were unknown at this call and the one before.
+    /// Forgets the passes that count no more, if their hosts were unknown at this call and the one
+    /// before. Until then they explain why such a host is refused.
     void forget_passes(const std::function<bool(MemberId)>& is_known);
     [[nodiscard]] bool has_changes() const { return !changes_.batch.writes.empty(); }
     [[nodiscard]] Changes take_changes() { return std::exchange(changes_, {}); }
@@ -103,6 +108,12 @@ public:
     [[nodiscard]] const control::Role* role_named(std::string_view name) const;
     /// The key of the ticket that the host has used.
     [[nodiscard]] std::optional<PublicKey> ticket_of(MemberId host) const;
+    /// Null unless the host has a pass that is not void, and is not evicted.
+    [[nodiscard]] const Pass* valid_pass(MemberId host) const;
+    /// The rulings that void the pass of this host, also those that do not act yet.
+    [[nodiscard]] std::vector<const Ruling*> rulings_against(MemberId host) const;
+    /// Also if the ruling does not act yet, and if all its sponsors are evicted.
+    [[nodiscard]] bool is_withdrawn(const Ticket& ticket) const;
     /// The documents from which the verdict of this host follows.
     [[nodiscard]] Messages papers_of(MemberId host) const;
 
@@ -116,7 +127,8 @@ public:
     /// See Ruling::after.
     [[nodiscard]] std::uint32_t grant_count() const { return grant_count_; }
     [[nodiscard]] std::uint32_t eviction_count() const { return eviction_count_; }
-    [[nodiscard]] std::uint64_t fingerprint() const { return fingerprint_; }
+    [[nodiscard]] std::uint64_t fingerprint() const { return marks_.sum(); }
+    [[nodiscard]] const Marks& marks() const { return marks_; }
     [[nodiscard]] bool is_operator(const PublicKey& key) const;
     [[nodiscard]] const Setup& setup() const { return setup_; }
     [[nodiscard]] std::uint64_t verification_count() const { return verification_count_; }
@@ -125,6 +137,8 @@ public:
 private:
     void hold(const Ruling& ruling);
     void derive_mode();
+    /// Whether `is_meant` accepts one of the rulings that void this pass.
+    bool is_voided_by(const HeldPass& held, auto is_meant) const;
     [[nodiscard]] bool is_void(const HeldPass& held) const;
 
     Setup setup_;
@@ -137,7 +151,9 @@ private:
     std::set<std::uint32_t> thresholds_;  ///< Values of `after` that were not reached on arrival.
     std::uint32_t grant_count_ = 0;
     std::uint32_t eviction_count_ = 0;
-    std::uint64_t fingerprint_ = 0;
+    /// The rulings with a key of `all_tickets_before`, by its epoch.
+    std::map<std::uint64_t, const Ruling*> sweeps_;
+    Marks marks_;
     Mode mode_;
     Changes changes_;
     mutable std::uint64_t verification_count_ = 0;

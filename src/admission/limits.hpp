@@ -11,9 +11,12 @@ inline constexpr std::size_t kRulingsMax = 32'768;
 /// Of these, the rulings about members and roles. The rest is reserved for evictions.
 /// At the limit: refused.
 inline constexpr std::size_t kGrantsMax = 24'576;
-/// Passes that a member holds.
-/// At the limit: further hosts are not admitted here until unused passes are forgotten.
-inline constexpr std::size_t kPassesMax = 32'768;
+/// Passes in the register, about 700 bytes of memory each.
+/// At the limit: sponsors refuse further hosts until an invitation is withdrawn.
+inline constexpr std::size_t kPassesMax = 65'536;
+/// Invitations in the register that have not expired.
+/// At the limit: refused.
+inline constexpr std::size_t kInvitationsMax = 4096;
 /// Bytes of the name of a role.
 /// At the limit: refused.
 inline constexpr std::size_t kRoleNameBytesMax = 32;

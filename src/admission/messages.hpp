@@ -9,7 +9,7 @@
 #include "admission/reason.hpp"
 #include "wire/native/codec.hpp"
 
-// What the two sections of admission carry: FORMAT.md, section 12.2.
+// What the three sections of admission carry: FORMAT.md, section 12.2.
 namespace grapevine::admission {
 
 /// The sender's signed record.
@@ -19,7 +19,7 @@ struct OwnRecord {
 struct Refused {
     Reason reason = Reason::unknown;
 };
-/// Of all rulings of the sender.
+/// Of all rulings of the sender, or of its register.
 struct Fingerprint {
     std::uint64_t sum = 0;
 };
@@ -44,9 +44,19 @@ struct Sums {
 struct Want {
     std::vector<MemberId> hosts;
 };
+/// What the register says of an admitted host beside its papers. Nobody signs it, and no verdict
+/// depends on it.
+struct Enrolment {
+    MemberId host;
+    std::int64_t since_ms = 0;  ///< 0: not known, because 0.4.0 has admitted it.
+    /// It is ephemeral, or a person has retired it. While it is away, a withdrawal does not keep
+    /// it.
+    bool is_dispensable = false;
+    friend bool operator==(const Enrolment&, const Enrolment&) = default;
+};
 
-using Message =
-    std::variant<Ruling, Pass, Claim, OwnRecord, Refused, Fingerprint, Range, Sums, Want>;
+using Message = std::variant<Ruling, Pass, Claim, OwnRecord, Refused, Fingerprint, Range, Sums,
+                             Want, Enrolment, Ticket>;
 using Messages = std::vector<Message>;
 
 /// Whole sections of this type, in order. Each fits one datagram with a proof and a pair tag.

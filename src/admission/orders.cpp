@@ -21,6 +21,10 @@ bool is_named(const std::vector<std::string>& targets, MemberId id, std::string_
     });
 }
 
+bool is_sweep(const control::AdmissionOrder& order) {
+    return order.action == Action::withdraw && order.targets == std::vector<std::string>{"*"};
+}
+
 std::unexpected<Refusal> no_such_host(const std::string& target) {
     return refuse(Code::not_found, fmt::format("no member fits '{}'", target),
                   "'grapevine admission' lists the hosts; name one that is no member by its id",
@@ -36,14 +40,18 @@ std::string folded(std::string_view pattern) {
 
 class Drafter {
 public:
-    Drafter(const Ledger& ledger, const KnownHosts& hosts, const control::AdmissionOrder& order)
-        : ledger_(ledger), hosts_(hosts), order_(order) {}
+    Drafter(const Ledger& ledger, const Register& entries, const KnownHosts& hosts,
+            const control::AdmissionOrder& order)
+        : ledger_(ledger), register_(entries), hosts_(hosts), order_(order) {}
 
     Outcome<void> set_mode(Mode mode) {
         if (mode == Mode::enforce) GV_TRY_VOID(check_nobody_is_refused());
         // A member that lacks one of these passes would put its host out.
         if (mode == Mode::enforce && !ledger_.is_enforced())
-            confirm([](const auto&) { return true; });
+            confirm([this](const Ledger::HeldPass& held) {
+                const auto host = hosts_.find(crypto::member_id_of(held.pass.claim.key));
+                return host != hosts_.end() && host->second.source <= Source::map;
+            });
         add({.kind = Ruling::Kind::mode, .mode = mode});
         return {};
     }
@@ -81,14 +89,25 @@ public:
         }
         std::set<MemberId> chosen;
         for (const std::string& target : order_.targets) chosen.merge(GV_TRY(to_admit(target)));
+        if (!order_.name.empty() &&
+            (chosen.size() > 1 || order_.targets.front() != control::id_text(*chosen.begin()))) {
+            return refuse(Code::invalid, "a new name is for one host, which is given by its id",
+                          "'grapevine admission' lists the ids", "name");
+        }
         for (const MemberId id : chosen) {
             if (!role.empty())
                 GV_TRY_VOID(check_keeps_services(hosts_.at(id), *ledger_.role_named(role)));
             const auto granted = ledger_.verdict(id);
-            const std::string kept(granted ? granted->role : control::kAnyRole);
+            if (granted && order_.name.empty() && granted->name != hosts_.at(id).name) {
+                draft_.warnings.push_back(fmt::format("this renames the admitted host {} to {}",
+                                                      granted->name, hosts_.at(id).name));
+            }
+            const std::string& invited = hosts_.at(id).invited_as;
+            const std::string_view otherwise = invited.empty() ? control::kAnyRole : invited;
+            const std::string kept(granted ? granted->role : otherwise);
             add({.kind = Ruling::Kind::member,
                  .key = hosts_.at(id).key,
-                 .name = hosts_.at(id).name,
+                 .name = order_.name.empty() ? hosts_.at(id).name : order_.name,
                  .role = {role.empty() ? kept : role}});
         }
         return {};
@@ -102,35 +121,41 @@ public:
                           "enforce --without HOST', and then this command again");
         }
         std::set<PublicKey> tickets;
+        std::vector<std::string> repeated;
         for (const std::string& target : order_.targets) {
             const MemberId id = GV_TRY(to_evict(target));
             if (!evicted_.insert(id).second) continue;
-            if (ledger_.is_evicted(id) && target != control::id_text(id)) {
-                draft_.warnings.push_back(
-                    fmt::format("{} was evicted before; if you mean a newer host of that name, "
-                                "run the command on a member that lists it",
-                                target));
-            }
+            if (ledger_.is_evicted(id) && target != control::id_text(id))
+                repeated.push_back(target);
             const auto granted = ledger_.verdict(id);
+            const std::string name(granted ? granted->name : hosts_.at(id).name);
             add({.kind = Ruling::Kind::evicted,
                  .key = hosts_.at(id).key,
-                 .name = std::string(granted ? granted->name : hosts_.at(id).name),
+                 .name = name,
                  .at_ms = std::max<std::int64_t>(now_ms, 0)});
             const std::set<std::string>& services = hosts_.at(id).services;
-            draft_.evicted.push_back({id, {services.begin(), services.end()}});
+            draft_.evicted.push_back({id, {services.begin(), services.end()}, name});
             // The host has the secret of its invitation.
             if (const auto ticket = ledger_.ticket_of(id)) tickets.insert(*ticket);
+            if (const auto ticket = hosts_.at(id).ticket) tickets.insert(*ticket);
+        }
+        if (!repeated.empty()) {
+            draft_.warnings.push_back(
+                fmt::format("{} was evicted before; if you mean a newer host of that name, run the "
+                            "command on a member that lists it",
+                            control::some_of(repeated)));
         }
         warn_of_remains();
+        warn_of_unlisted();
         void_tickets(tickets);
         return {};
     }
 
     Outcome<void> withdraw() {
+        if (is_sweep(order_)) return withdraw_all();
         std::set<PublicKey> tickets;
-        for (const std::string& target : order_.targets) {
-            tickets.insert(GV_TRY(parse_invitation_id(target)));
-        }
+        for (const std::string& target : order_.targets)
+            tickets.insert(GV_TRY(to_withdraw(target)));
         void_tickets(tickets);
         return {};
     }
@@ -177,47 +202,95 @@ private:
         draft_.rulings.push_back(std::move(ruling));
     }
 
-    /// Gives rulings to the hosts that depend on such passes. Returns their number.
-    std::size_t confirm(const std::function<bool(const Ledger::HeldPass&)>& is_meant) {
-        const std::size_t before = draft_.rulings.size();
+    /// Gives rulings to the hosts that depend on such passes, but not to those that are gone: a
+    /// ruling lasts for ever.
+    control::Withdrawal confirm(const std::function<bool(const Ledger::HeldPass&)>& is_meant) {
+        control::Withdrawal outcome;
         for (const auto& [id, held] : ledger_.passes()) {
             if (evicted_.contains(id) || !is_meant(held) || !ledger_.verdict(id) ||
                 ledger_.find(Ruling::Kind::member, id) != nullptr)
                 continue;
+            if (const auto host = hosts_.find(id); host != hosts_.end() && host->second.is_gone()) {
+                ++outcome.dropped;
+                continue;
+            }
             const Claim& claim = held.pass.claim;
+            outcome.kept.push_back(claim.name);
             add({.kind = Ruling::Kind::member,
                  .key = claim.key,
                  .name = claim.name,
                  .role = {claim.ticket.role}});
         }
-        return draft_.rulings.size() - before;
+        std::ranges::sort(outcome.kept);
+        return outcome;
     }
 
     void warn_of_remains() {
         std::set<std::string> lost;
+        std::vector<std::string> deaf;
         for (const MemberId id : evicted_)
             lost.insert(hosts_.at(id).services.begin(), hosts_.at(id).services.end());
         for (const auto& [id, host] : hosts_) {
             if (evicted_.contains(id) || host.status != control::MemberStatus::alive) continue;
             for (const std::string& service : host.services) lost.erase(service);
-            if (host.obstacle != Reason::other_operators) continue;
+            if (host.obstacle == Reason::other_operators) deaf.push_back(host.name);
+        }
+        if (!deaf.empty()) {
             draft_.warnings.push_back(fmt::format(
                 "{} names other operators; unless this one is among them, it ignores the eviction",
-                host.name));
+                control::some_of(deaf)));
         }
         if (lost.empty()) return;
-        draft_.warnings.push_back(fmt::format("no other host runs {}", fmt::join(lost, ", ")));
+        draft_.warnings.push_back("no other host runs " +
+                                  control::some_of({lost.begin(), lost.end()}));
+    }
+
+    /// Daemons of 0.4.0 noted neither the time of an admission, nor their invitations.
+    void warn_of_unlisted() {
+        const bool is_swept = std::ranges::any_of(ledger_.rulings(), [](const auto& each) {
+            const Ruling& ruling = each.second.ruling;
+            return ruling.kind == Ruling::Kind::voided && mode_epoch_in(ruling.key);
+        });
+        const bool is_older = std::ranges::any_of(hosts_, [this](const auto& each) {
+            return each.second.since_ms == 0 && ledger_.verdict(each.first);
+        });
+        if (is_swept || !is_older) return;
+        draft_.warnings.emplace_back(
+            "invitations of 0.4.0 are not in the register, and may be open; to end them: grapevine "
+            "admission withdraw --all");
     }
 
     void void_tickets(const std::set<PublicKey>& tickets) {
         for (const PublicKey& key : tickets) add({.kind = Ruling::Kind::voided, .key = key});
-        const std::size_t count = confirm([&](const Ledger::HeldPass& held) {
+        draft_.withdrawal = confirm([&](const Ledger::HeldPass& held) {
             return tickets.contains(held.pass.claim.ticket.key) || evicted_.contains(held.sponsor);
         });
-        if (count == 0) return;
-        draft_.warnings.emplace_back(
-            "the hosts that are admitted here have joined through the same invitation or "
-            "through an evicted host, and stay; evict those that you do not know");
+        for (const PublicKey& key : tickets)
+            draft_.withdrawal.invitations.push_back(invitation_id(key));
+    }
+
+    /// Tickets name the epoch of the mode, so a new epoch tells the earlier ones from later ones.
+    Outcome<void> withdraw_all() {
+        if (!ledger_.is_enforced()) {
+            return refuse(Code::conflict, "admission is not enforced, so no host needs a pass",
+                          "run 'grapevine admission enforce' first");
+        }
+        add({.kind = Ruling::Kind::mode, .mode = Mode::enforce});
+        add({.kind = Ruling::Kind::voided, .key = all_tickets_before(draft_.rulings.back().epoch)});
+        draft_.withdrawal = confirm([](const auto&) { return true; });
+        return {};
+    }
+
+    /// A whole id, or the beginning of one in the register.
+    [[nodiscard]] Outcome<PublicKey> to_withdraw(const std::string& target) const {
+        constexpr std::size_t kDigitsMin = 8;
+        std::vector<PublicKey> found;
+        for (const Register::Invitation& each : register_.invitations()) {
+            if (target.size() >= kDigitsMin && invitation_id(each.ticket->key).starts_with(target))
+                found.push_back(each.ticket->key);
+        }
+        if (found.size() == 1) return found.front();
+        return parse_invitation_id(target);
     }
 
     [[nodiscard]] Outcome<std::set<MemberId>> to_admit(const std::string& target) const {
@@ -235,7 +308,8 @@ private:
                               "give the id of the host that you mean, as 'grapevine admission' "
                               "shows it on that host",
                               "targets");
-            const bool has_own_name = host.source != Source::knocking && ledger_.lets_in(id);
+            const bool has_own_name =
+                host.source != Source::knocking && ledger_.lets_in(id) && !host.is_gone();
             if (is_exact || (has_own_name && control::fits_pattern(host.name, target)))
                 found.insert(id);
         }
@@ -261,9 +335,15 @@ private:
             })};
         }
         if (found.size() > 1) {
+            std::vector<std::string> ids;
+            for (const MemberId id : found)
+                ids.push_back(fmt::format("{} ({})", control::id_text(id),
+                                          hosts_.at(id).is_present() ? "running" : "away"));
             return refuse(Code::conflict,
-                          fmt::format("{} hosts have the name '{}'", found.size(), target),
-                          "give their ids, which 'grapevine admission' lists", "targets");
+                          fmt::format("{} hosts have the name '{}': {}", found.size(), target,
+                                      control::some_of(ids)),
+                          "give the id; 'grapevine admission' shows since when each is admitted",
+                          "targets");
         }
         if (found.front() != ledger_.setup().self) return found.front();
         return refuse(Code::conflict, "a daemon cannot evict its own host",
@@ -311,6 +391,7 @@ private:
     }
 
     const Ledger& ledger_;
+    const Register& register_;
     const KnownHosts& hosts_;
     const control::AdmissionOrder& order_;
     std::uint32_t grant_count_ = ledger_.grant_count();
@@ -349,7 +430,7 @@ std::string KnownHost::problem() const {
                : fmt::format("its role may not publish {}", fmt::join(forbidden, ", "));
 }
 
-Outcome<Draft> draft_rulings(const Ledger& ledger, const KnownHosts& hosts,
+Outcome<Draft> draft_rulings(const Ledger& ledger, const Register& entries, const KnownHosts& hosts,
                              const control::AdmissionOrder& order, std::int64_t now_ms) {
     const auto is_signer = [&](const PublicKey& key) { return to_base64url(key) == order.signer; };
     if (std::ranges::none_of(ledger.setup().operators, is_signer)) {
@@ -357,7 +438,7 @@ Outcome<Draft> draft_rulings(const Ledger& ledger, const KnownHosts& hosts,
                       "use the key of one, or add its public key to 'operators' on all hosts",
                       "operator");
     }
-    Drafter drafter(ledger, hosts, order);
+    Drafter drafter(ledger, entries, hosts, order);
     GV_TRY_VOID(run_order(drafter, order.action, now_ms));
     return drafter.finish();
 }
@@ -368,13 +449,14 @@ bool follows_from(const control::AdmissionOrder& order, const Ruling& ruling) {
     const bool is_target = is_named(order.targets, crypto::member_id_of(ruling.key), ruling.name);
     switch (ruling.kind) {
         case Ruling::Kind::mode:
+            if (is_sweep(order)) return ruling.mode == Mode::enforce;
             return action == std::array{Action::off, Action::report, Action::enforce}.at(
                                  std::to_underlying(ruling.mode));
         case Ruling::Kind::role:
             return action == Action::role && ruling.role == order.role;
         case Ruling::Kind::member:
             if (action == Action::admit)
-                return is_target &&
+                return is_target && (order.name.empty() || order.name == ruling.name) &&
                        (order.role.name.empty() || order.role.name == ruling.role.name);
             return action == Action::enforce || action == Action::evict ||
                    action == Action::withdraw;
@@ -383,6 +465,7 @@ bool follows_from(const control::AdmissionOrder& order, const Ruling& ruling) {
         case Ruling::Kind::voided:
             break;
     }
+    if (mode_epoch_in(ruling.key)) return is_sweep(order);
     return action == Action::evict || action == Action::withdraw;
 }
 

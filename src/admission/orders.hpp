@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "admission/ledger.hpp"
+#include "admission/register.hpp"
 #include "control/members.hpp"
 
 // Makes rulings of what an operator wants. A daemon drafts them, and the command line signs them.
@@ -28,7 +29,16 @@ struct KnownHost {
     std::optional<Reason> obstacle{};
     std::set<std::string> services{};   ///< That it publishes.
     std::set<std::string> forbidden{};  ///< Of these, the ones that its role forbids.
+    std::optional<PublicKey> ticket{};  ///< That it has used, or was refused with.
+    std::string invited_as{};           ///< The role of that ticket, if it is known.
+    std::int64_t since_ms = 0;          ///< This and the next: see Enrolment.
+    bool is_dispensable = false;
 
+    [[nodiscard]] bool is_present() const {
+        return status == control::MemberStatus::alive || status == control::MemberStatus::suspect;
+    }
+    /// Nobody expects it to return.
+    [[nodiscard]] bool is_gone() const { return is_dispensable && !is_present(); }
     /// What `enforce` refuses of it; empty if nothing.
     [[nodiscard]] std::string problem() const;
 };
@@ -38,10 +48,12 @@ struct Draft {
     std::vector<Ruling> rulings;  ///< Not signed. The most urgent one is first.
     std::vector<std::string> warnings;
     std::vector<control::EvictedHost> evicted;
+    control::Withdrawal withdrawal;
 };
 
 /// Refuses an order that names something unknown, or that would shut out hosts by accident.
-[[nodiscard]] Outcome<Draft> draft_rulings(const Ledger& ledger, const KnownHosts& hosts,
+[[nodiscard]] Outcome<Draft> draft_rulings(const Ledger& ledger, const Register& entries,
+                                           const KnownHosts& hosts,
                                            const control::AdmissionOrder& order,
                                            std::int64_t now_ms);
 

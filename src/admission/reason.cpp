@@ -4,7 +4,6 @@ namespace grapevine::admission {
 
 Explanation explain(Reason reason) {
     constexpr std::string_view kInvite = "join with a new token of 'grapevine invite'";
-    constexpr std::string_view kAdmit = "let an operator run 'grapevine admit' with its id";
     switch (reason) {
         case Reason::unknown:
             break;
@@ -18,7 +17,10 @@ Explanation explain(Reason reason) {
         case Reason::other_operators:
             return {"it names other operators", "set the same 'operators' on all hosts"};
         case Reason::renamed:
-            return {"it was admitted under another name", kAdmit};
+            return {"it was admitted under another name",
+                    "give it that name, in its configuration or with 'grapevine overlay change "
+                    "OVERLAY --member-name NAME'; or let an operator run 'grapevine admit' with "
+                    "its id"};
         case Reason::voided:
             return {"its invitation was withdrawn, or a host that used or sponsored it was evicted",
                     kInvite};
@@ -46,6 +48,9 @@ Explanation explain(Reason reason) {
         case Reason::sponsor_full:
             return {"its sponsor has too many invitations that have not expired",
                     "invite on another member"};
+        case Reason::register_full:
+            return {"the register of hosts is full",
+                    "withdraw old invitations, which 'grapevine admission' lists"};
     }
     return {"no operator has admitted or invited it",
             "let an operator run 'grapevine admit' with its id, or join with a new token of "

@@ -21,6 +21,7 @@ enum class Reason : std::uint8_t {
     expired,
     used_up,
     sponsor_full,
+    register_full,
 };
 
 struct Explanation {

@@ -46,9 +46,7 @@ std::expected<Pass, Reason> Sponsor::countersign(const Claim& claim, const Situa
         return ledger_.is_evicted(crypto::member_id_of(key));
     };
     if (is_evicted(claim.key)) return std::unexpected(Reason::evicted);
-    if (ledger_.find(Ruling::Kind::voided, crypto::member_id_of(ticket.key)) != nullptr ||
-        std::ranges::all_of(ticket.sponsors, is_evicted))
-        return std::unexpected(Reason::voided);
+    if (ledger_.is_withdrawn(ticket)) return std::unexpected(Reason::voided);
     const auto own = std::ranges::find(ticket.sponsors, self_.public_key());
     if (own == ticket.sponsors.end() || is_evicted(*own))
         return std::unexpected(Reason::no_sponsor);
@@ -56,6 +54,7 @@ std::expected<Pass, Reason> Sponsor::countersign(const Claim& claim, const Situa
         return std::unexpected(Reason::forged);
     if (!control::fits_pattern(claim.name, ticket.names))
         return std::unexpected(Reason::wrong_name);
+    if (ledger_.passes().size() >= kPassesMax) return std::unexpected(Reason::register_full);
     if (const auto counted = count_use(claim, situation, batch); !counted)
         return std::unexpected(counted.error());
     return signed_by(self_, overlay,

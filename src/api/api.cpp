@@ -4,9 +4,11 @@
 #include <fmt/core.h>
 #include <optional>
 
+#include "api/asking.hpp"
 #include "api/audit/audited_calls.hpp"
 #include "api/auth/access.hpp"
 #include "api/auth/origins.hpp"
+#include "api/auth/removals.hpp"
 #include "api/headers.hpp"
 #include "api/limits.hpp"
 #include "api/problem.hpp"
@@ -224,6 +226,10 @@ Checked<std::shared_ptr<Call>> prepare(Service& service, Instant now, Request re
     const bool has_overlay = call->route->reach == Reach::overlay;
     GV_TRY_VOID(authorize(call->caller, *call->route,
                           has_overlay ? call->path_value("overlay") : std::string()));
+    if (call->route->method != "GET" && removal_of(call->route->operation).what == Removes::group) {
+        if (const auto permitted = remit_of(service, *call).permit_group(); !permitted)
+            return std::unexpected(to_problem(permitted.error()));
+    }
     GV_TRY_VOID(check_body(*call));
     if (!call->route->has_tags) GV_TRY_VOID(check_unconditional(call->request));
     return call;

@@ -8,6 +8,7 @@
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
 #include "api/service.hpp"
+#include "control/remit.hpp"
 
 // Passes the request of a route to the daemon, and the answer back.
 namespace grapevine::api {
@@ -60,6 +61,8 @@ Answering<Then> answer(CallPointer call, Then then = {}) {
 [[nodiscard]] Refusal no_overlay(const std::string& name);
 /// The caller, as one who registers a service.
 [[nodiscard]] control::Registrar registrar_of(const Call& call);
+/// What the caller may remove or silence in the overlay of the path.
+[[nodiscard]] control::Remit remit_of(Service& service, const Call& call);
 /// The caller, as one who reads services; see reading.hpp.
 [[nodiscard]] std::optional<std::string> reader_of(const Call& call);
 

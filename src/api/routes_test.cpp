@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "api/auth/removals.hpp"
 #include "api/json/openapi.hpp"
 #include "api/testing/bench.hpp"
 #include "api/testing/schema_check.hpp"
@@ -117,6 +118,8 @@ const std::vector<Example> kExamples = {
     {"getAdmission", "/v1/overlays/a/admission", ""},
     {"draftRulings", "/v1/overlays/a/admission/draft", R"({"action":"report","operator":"P"})"},
     {"submitRulings", "/v1/overlays/a/admission/rulings", R"({"rulings":["R"]})"},
+    {"getEvictionHolders", "/v1/overlays/a/admission/holders", ""},
+    {"addInvitation", "/v1/overlays/a/admission/invitations", R"({"ticket":"T"})"},
     {"listDecisions", "/v1/overlays/a/decisions", ""},
     {"adoptDecision", "/v1/overlays/a/decisions/adopt",
      R"({"kind":"rotation","operator_key":"S"})"},
@@ -244,6 +247,66 @@ TEST(Routes, all_but_the_open_ones_need_a_token) {
         ASSERT_EQ(status_of(*exchange), 401) << route.operation;
         EXPECT_TRUE(bench.control.asked.empty()) << route.operation;
         EXPECT_EQ(exchange->response->headers.front().first, "www-authenticate");
+    }
+}
+
+TEST(Routes, each_change_says_what_it_can_remove) {
+    std::multiset<std::string_view> changes;
+    std::multiset<std::string_view> rows;
+    for (const Route& route : routes()) {
+        if (route.method != "GET") changes.insert(route.operation);
+        const Removes what = removal_of(route.operation).what;
+        EXPECT_FALSE(route.method == "DELETE" && what == Removes::nothing) << route.operation;
+        if (what == Removes::group || what == Removes::by_ruling) {
+            EXPECT_EQ(route.access, Access::admin) << route.operation;
+        }
+    }
+    for (const Removal& row : removals()) rows.insert(row.operation);
+    EXPECT_EQ(rows, changes);
+}
+
+/// The examples name the service "web", the key "color", and other hosts.
+bool concerns_others(const Route& route) {
+    const Removes what = removal_of(route.operation).what;
+    return what == Removes::named || what == Removes::group;
+}
+
+TEST(Routes, a_limited_token_removes_nothing_of_others) {
+    for (const Route& route : routes()) {
+        // The fake has no instances: the keeper's tests of rights cover `Removes::instance`.
+        if (!concerns_others(route) && removal_of(route.operation).what != Removes::key) continue;
+        Bench bench;
+        const auto made = bench.tokens.book.create("", {Scope::read, Scope::publish}, {"*"}, {"db"},
+                                                   {.keys = {"db/"}});
+        EXPECT_EQ(status_of(*ask_as(bench, made.value().token, route)), 403) << route.operation;
+    }
+}
+
+TEST(Routes, a_limited_role_binds_even_the_administrator_of_its_host) {
+    for (const Route& route : routes()) {
+        if (!concerns_others(route) && removal_of(route.operation).what != Removes::by_ruling)
+            continue;
+        for (const char* const services : {"db", "*"}) {
+            Bench bench;
+            bench.control.current_services->role = {control::AdmissionMode::enforce,
+                                                    control::Role{"r", {services}}};
+            const bool is_refused = concerns_others(route) && std::string_view(services) != "*";
+            EXPECT_EQ(status_of(*ask_as(bench, bench.root, route)), is_refused ? 403 : route.status)
+                << route.operation;
+        }
+    }
+}
+
+TEST(Routes, each_removal_of_what_belongs_to_others_has_an_audit_line) {
+    for (const Route& route : routes()) {
+        const Removes what = removal_of(route.operation).what;
+        const bool is_deletion = route.method == "DELETE" && what != Removes::own;
+        if (!concerns_others(route) && what != Removes::by_ruling && !is_deletion) continue;
+        std::vector<std::string> lines;
+        Bench bench{Options{.audit = [&](std::string_view line) { lines.emplace_back(line); }}};
+        ask_as(bench, bench.root, route);
+        ASSERT_EQ(lines.size(), 1U) << route.operation;
+        EXPECT_TRUE(lines.front().starts_with(route.operation)) << lines.front();
     }
 }
 

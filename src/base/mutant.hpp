@@ -67,6 +67,8 @@ enum class Mutant : std::uint8_t {
     forget_rulings,            ///< Admission: a restart loses the rulings.
     forget_uses,               ///< Admission: a restart loses the uses of tickets.
     void_before_grants,        ///< Admission: void passes before their hosts are confirmed.
+    forget_passes,             ///< Admission: forget the valid pass of a host that is away.
+    copy_keeps_identity,       ///< Admission: of two twins, the one that started first keeps it.
     old_reforward,             ///< Old protocol: pass messages of one daemon on to the others.
     old_ask_for_events,        ///< Old protocol: subscribe to member events at other daemons.
     old_forget_ids,            ///< Old protocol: every copy of a message is a new message.

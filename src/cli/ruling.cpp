@@ -20,7 +20,7 @@ Attempt<daemon::OperatorKey> find_operator_key(Remote& remote, const std::string
 Attempt<Ruled> rule(Remote& remote, const daemon::OperatorKey& key,
                     const control::AdmissionOrder& order, const Console& console, Ruling what) {
     const auto list = [](const Texts& texts) { return json::array(texts.begin(), texts.end()); };
-    const json::object wanted{
+    json::object wanted{
         {"action",
          std::string(control::AdmissionOrder::kActionNames.at(std::to_underlying(order.action)))},
         {"targets", list(order.targets)},
@@ -29,7 +29,13 @@ Attempt<Ruled> rule(Remote& remote, const daemon::OperatorKey& key,
         {"keys", list(order.role.keys)},
         {"force", order.is_forced},
         {"operator", key.public_key}};
-    const json::value draft = GV_TRY(remote.send("POST", "/admission/draft", wanted));
+    // Only when they are needed, because daemons before 0.5.0 refuse these fields.
+    if (!order.name.empty()) wanted["name"] = order.name;
+    if (what == Ruling::only_show) wanted["dry_run"] = true;
+    auto drafted = remote.send("POST", "/admission/draft", wanted);
+    if (!drafted && drafted.error().message.contains("dry_run") && wanted.erase("dry_run") > 0)
+        drafted = remote.send("POST", "/admission/draft", wanted);
+    const json::value draft = GV_TRY(std::move(drafted));
     const std::string overlay = GV_TRY(remote.overlay());
     const auto signer = GV_TRY(attempt(daemon::signer_of(key.secret)));
     json::array sentences;
@@ -53,7 +59,7 @@ Attempt<Ruled> rule(Remote& remote, const daemon::OperatorKey& key,
     }
     for (const json::value& warning : items_at(draft, "warnings"))
         console.err << fmt::format("warning: {}\n", safe_text(text_of(warning)));
-    return Ruled{std::move(sentences), items_at(draft, "evicted")};
+    return Ruled{std::move(sentences), items_at(draft, "evicted"), value_at(draft, "withdrawal")};
 }
 
 }  // namespace grapevine::cli

@@ -16,7 +16,8 @@ enum class Ruling : std::uint8_t { submit, only_show };
 
 struct Ruled {
     json::array sentences;  ///< One for each ruling.
-    json::array evicted;    ///< As in the draft.
+    json::array evicted;    ///< This and the next: as in the draft.
+    json::value withdrawal;
 };
 
 /// Lets the daemon draft the order, and signs and submits the rulings. Prints the warnings of the

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <span>
 
 #include "control/member_filter.hpp"
 
@@ -11,6 +12,10 @@ namespace grapevine::control {
 bool Role::permits_service(std::string_view service) const {
     return std::ranges::any_of(
         services, [&](const std::string& pattern) { return fits_pattern(service, pattern); });
+}
+
+bool Role::is_unlimited() const {
+    return keys.empty() && std::ranges::count(services, "*") > 0;
 }
 
 Outcome<void> Role::check_service(std::string_view service) const {
@@ -34,6 +39,13 @@ Outcome<void> Role::check_key(std::string_view key) const {
         fmt::format("this host has the role '{}', which changes only keys that begin with {}", name,
                     fmt::join(keys, ", ")),
         "use another host, or let an operator widen the role: grapevine admission role", "key");
+}
+
+std::string some_of(const std::vector<std::string>& names) {
+    const std::size_t shown = std::min<std::size_t>(names.size(), 5);
+    return fmt::format(
+        "{}{}", fmt::join(std::span(names).first(shown), ", "),
+        shown < names.size() ? fmt::format(" and {} more", names.size() - shown) : "");
 }
 
 }  // namespace grapevine::control

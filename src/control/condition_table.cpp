@@ -64,10 +64,18 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::host_in_maintenance, "host_in_maintenance", Severity::warning,
      ConditionScope::overlay, "an operator has taken all services of this host out",
      "run `grapevine service restore` when the work is done", ConditionAudience::nobody},
+    {ConditionKind::host_refused, "host_refused", Severity::warning, ConditionScope::overlay,
+     "a host with an invitation of an operator keeps asking to join, and is refused",
+     "give it a valid invitation, run `grapevine admit ID`, or switch it off"},
     {ConditionKind::identity_cloned, "identity_cloned", Severity::warning, ConditionScope::overlay,
      "in the last hour two daemons ran from copies of one state folder; the subject is the"
      " member's name, if this host is neither",
      "empty that folder in your image, and replace the tokens of the copy"},
+    {ConditionKind::invitation_unsponsored, "invitation_unsponsored", Severity::warning,
+     ConditionScope::overlay,
+     "no sponsor of an open invitation for several hosts has run for ten minutes, so it admits "
+     "nobody",
+     "start a sponsor; or make a new invitation, and withdraw this one"},
     {ConditionKind::join_refused, "join_refused", Severity::warning, ConditionScope::overlay,
      "in the last 45 seconds a host tried to join with another key, overlay name or cipher",
      "if it belongs here, give it a new invitation with `grapevine invite`; otherwise "
@@ -113,6 +121,11 @@ constexpr ConditionRule kConditionRules[] = {
      "the other members refuse this host: it was evicted, or has no valid invitation",
      "join with a new invitation, or run `grapevine admit` on a member",
      ConditionAudience::this_host},
+    {ConditionKind::operators_missing, "operators_missing", Severity::warning,
+     ConditionScope::overlay,
+     "admission is enforced, and the configuration names no operator; the daemon trusts the one "
+     "who has enforced it",
+     "put the line `operators` back, and reload"},
     {ConditionKind::overlay_ambiguous, "overlay_ambiguous", Severity::error, ConditionScope::daemon,
      "DNS, xDS or Consul's API has several overlays to choose from; name one in the "
      "configuration",
@@ -134,6 +147,10 @@ constexpr ConditionRule kConditionRules[] = {
      "a service is looked up here, and none of its instances fits the order of its policy",
      "compare the zones and tags of the policy with `grapevine service show NAME`, and "
      "correct them"},
+    {ConditionKind::register_crowded, "register_crowded", Severity::warning,
+     ConditionScope::overlay,
+     "the register of hosts is three quarters full; when it is full, no invitation admits a host",
+     "withdraw old invitations, which `grapevine admission` lists"},
     {ConditionKind::reload_failed, "reload_failed", Severity::error, ConditionScope::daemon,
      "the last reload was refused, as a whole or for an overlay or the TLS certificate",
      "correct what the text names, and run `grapevine reload`"},

@@ -130,6 +130,9 @@ public:
     [[nodiscard]] virtual AdmissionView admission() const = 0;
     [[nodiscard]] virtual Outcome<Rulings> draft_rulings(const AdmissionOrder& order) const = 0;
     virtual Outcome<void> take_rulings(const Rulings& signed_rulings) = 0;
+    /// `ticket`: as base64url, without its secret.
+    virtual Outcome<void> take_invitation(const std::string& ticket) = 0;
+    [[nodiscard]] virtual EvictionHolders eviction_holders() const = 0;
     [[nodiscard]] virtual RolloutView rollout() const = 0;
     virtual Outcome<Decided<RolloutView>> propose_rollout(const ProposeRollout& wanted) = 0;
     virtual Outcome<RolloutView> return_rollout() = 0;

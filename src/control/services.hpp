@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "control/admission.hpp"
 #include "control/consul/given.hpp"
 #include "control/limits.hpp"
 #include "control/members.hpp"
@@ -275,6 +276,7 @@ public:
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;
+    [[nodiscard]] virtual OwnRole own_role() const = 0;
     /// Why an operator has taken the whole host out.
     [[nodiscard]] virtual std::optional<std::string> host_drain() const = 0;
     /// The ids of the instances that `id` addresses (see service::LocalServices), with an exact

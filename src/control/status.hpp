@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "control/remit.hpp"
 #include "control/severity.hpp"
 
 // What is wrong in an overlay, and what has happened there. Times are milliseconds since 1970.
@@ -304,6 +305,7 @@ struct RetireRequest {
     std::vector<std::string> patterns;  ///< Of names, with '*'; or ids of hosts.
     Kind kind = Kind::any;
     bool is_dry_run = false;
+    Remit remit{};
 };
 struct RetiredView {
     std::vector<std::string> hosts{};
@@ -327,7 +329,8 @@ public:
     [[nodiscard]] virtual HistoryView history(const HistoryQuestion& question) const = 0;
     /// `problem`: an id, or the name of a member, zone or service. Returns the ids of what it has
     /// dismissed.
-    virtual Outcome<std::vector<std::string>> dismiss(const std::string& problem) = 0;
+    virtual Outcome<std::vector<std::string>> dismiss(const std::string& problem,
+                                                      const Remit& remit) = 0;
     /// Replies when it is in the shared map.
     virtual void retire(const RetireRequest& request,
                         std::function<void(Outcome<RetiredView>)> reply) = 0;

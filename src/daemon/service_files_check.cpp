@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "daemon/host/definitions.hpp"
+#include "daemon/host/lockout.hpp"
 #include "daemon/named_files.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -26,7 +27,9 @@ namespace {
 namespace fs = std::filesystem;
 
 /// Reads a copy of the store: a running daemon has locked it, and opening it may write to it.
-Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& state_folder) {
+template <typename T>
+Outcome<T> read_store(const fs::path& state_folder,
+                      const std::function<Outcome<T>(StoreGate&)>& read) {
     const auto copy = GV_TRY(runtime::TemporaryDirectory::make("gv-check-"));
     for (const char* const name : {"state.db", "state.db-wal"}) {
         std::error_code error;
@@ -36,8 +39,41 @@ Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& 
             fmt::format("cannot copy {}", (state_folder / name).string()), error.value()));
     }
     StoreGate store(GV_TRY(runtime::Store::open(copy.path())));
-    std::vector<std::string> damaged;  // A start leaves them out too.
-    return Definitions(store).load(damaged);
+    return read(store);
+}
+
+Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& state_folder) {
+    return read_store<std::vector<control::OverlaySpec>>(state_folder, [](StoreGate& store) {
+        std::vector<std::string> damaged;  // A start leaves them out too.
+        return Definitions(store).load(damaged);
+    });
+}
+
+void add_lockouts(const Config& config, ServiceFilesCheck& check) {
+    std::error_code error;
+    if (config.overlays.empty() ||
+        (!fs::exists(fs::path(config.state_folder) / "state.db", error) && !error))
+        return;
+    const auto read = read_store<void>(config.state_folder, [&](StoreGate& store) {
+        for (const control::OverlaySpec& spec : config.overlays) {
+            auto admitted = check_stays_admitted(store, completed(spec, config.name));
+            if (admitted) continue;
+            admitted.error().message.insert(0, fmt::format("overlay '{}': ", spec.name));
+            // The daemon may get its name from a flag or a variable that this check was not given.
+            const bool is_guessed = admitted.error().field == "member_name" && !spec.member_name &&
+                                    config.name == sources_of_process().host_name;
+            if (is_guessed) {
+                check.warnings.push_back(describe(admitted.error()));
+            } else {
+                check.obstacles.push_back(admitted.error());
+            }
+        }
+        return Outcome<void>();
+    });
+    if (!read) {
+        check.warnings.push_back("it is not checked whether this host stays admitted: " +
+                                 describe(read.error()));
+    }
 }
 
 /// Root's rights would hide that the daemon cannot read a file.
@@ -85,6 +121,7 @@ ServiceFilesCheck check_service_files(const Config& config) {
                                  done.error().message);
         read_all();
     }
+    add_lockouts(config, check);
     std::set<std::string> overlays;
     for (const control::OverlaySpec& spec : config.overlays) {
         if (!is_gossiperl(spec)) overlays.insert(spec.name);

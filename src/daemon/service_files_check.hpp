@@ -9,7 +9,7 @@
 namespace grapevine::daemon {
 
 struct ServiceFilesCheck {
-    std::vector<Refusal> obstacles;  ///< Of `check_named_files`: the daemon would not start.
+    std::vector<Refusal> obstacles;  ///< The daemon would not start, or not be admitted.
     std::vector<FileProblem> problems;
     std::vector<std::string> warnings;  ///< What could not be checked.
 };

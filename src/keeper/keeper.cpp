@@ -195,12 +195,9 @@ std::vector<std::string> Keeper::ids_of(const std::string& id) const {
 
 Outcome<void> Keeper::permit_put(const control::ServiceSpec& spec,
                                  const control::Registrar& by) const {
-    if (registry_.follower().is_evicted(registry_.self())) {
-        return refuse(Refusal::Code::forbidden,
-                      "this host was evicted from the overlay, so no other host would list this",
-                      "'grapevine admission' says how it can join again");
-    }
-    const control::Role* const role = registry_.follower().own_role().binding();
+    const control::OwnRole& own = registry_.follower().own_role();
+    if (own.refusal) return std::unexpected(*own.refusal);
+    const control::Role* const role = own.binding();
     if (role != nullptr && !spec.is_host_check) GV_TRY_VOID(role->check_service(spec.name));
     return check_rights(registry_.local(), spec, by, driver_.check_scope());
 }

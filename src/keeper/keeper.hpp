@@ -72,6 +72,9 @@ public:
     [[nodiscard]] const control::ServiceLookup& lookup() const override { return lookup_; }
     [[nodiscard]] Readers& readers() override { return readers_; }
     [[nodiscard]] Reporter& status() override { return status_; }
+    [[nodiscard]] control::OwnRole own_role() const override {
+        return registry_.follower().own_role();
+    }
     [[nodiscard]] std::vector<control::OwnService> list_own() const override {
         return registry_.local().list(driver_.now());
     }

@@ -92,8 +92,9 @@ const control::StatusView& Reporter::view() {
     return present;
 }
 
-Outcome<std::vector<std::string>> Reporter::dismiss(const std::string& problem) {
-    auto dismissed = watch_.dismiss(driver_.now(), problem);
+Outcome<std::vector<std::string>> Reporter::dismiss(const std::string& problem,
+                                                    const control::Remit& remit) {
+    auto dismissed = watch_.dismiss(driver_.now(), problem, remit);
     if (dismissed) {
         for (const std::string& name : dismissed->unserved) readers_.withdraw_testimony(name);
     }

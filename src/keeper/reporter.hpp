@@ -66,7 +66,8 @@ public:
         const control::HistoryQuestion& question) const override {
         return watch_.history().read(now_ms(), question);
     }
-    Outcome<std::vector<std::string>> dismiss(const std::string& problem) override;
+    Outcome<std::vector<std::string>> dismiss(const std::string& problem,
+                                              const control::Remit& remit) override;
     void retire(const control::RetireRequest& request,
                 std::function<void(Outcome<control::RetiredView>)> reply) override;
 

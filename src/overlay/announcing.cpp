@@ -49,7 +49,7 @@ bool Overlay::is_alive(MemberId member) const {
 
 void Overlay::announce(Instant now) {
     const auto& self = node_.membership().self_record();
-    if (self->leaving || ledger_.is_evicted(self->member)) return;
+    if (self->leaving || ledger().is_evicted(self->member)) return;
     const auto told_at =
         std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch());
     const Bytes signed_part = native::encode_announcement_signed_part(

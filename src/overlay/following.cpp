@@ -18,15 +18,12 @@ constexpr Duration kStrangerPatience = std::chrono::seconds(60);
 
 void Overlay::finish(Instant now) {
     drain_twins(now);
-    const auto is_admission_due = [this] {
-        return ledger_.has_changes() || exchange_.has_actions();
-    };
     do {
-        if (is_admission_due()) follow_admission(now);
+        drain_gates(now);
         while (auto action = node_.poll()) apply(now, *action);
         follow_ring(now);
         follow_rollout(now);
-    } while (node_.has_actions() || is_admission_due());
+    } while (node_.has_actions() || gates_.has_work());
     drain_seeds(now);
     drain_announcer(now);
 }
@@ -62,11 +59,11 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         [&](Node::NoticeTaken& taken) { take_notice(now, *taken.notice); },
         [&](Node::WantCopy& want) { outbox_.push(CopyWanted{want.from, routes_of(want.from)}); },
         [&](Node::StateChanged& changed) {
-            want_papers_of_entries(now, changed.keys);
+            gates_.want_papers_of_entries(now, changed.keys);
             outbox_.push(std::move(changed));
         },
         [&](Node::StateReloaded& reloaded) {
-            if (ledger_.is_in_use()) review_admission(now);
+            gates_.review(now);
             outbox_.push(reloaded);
         },
         [&](Node::Changed& changed) {
@@ -148,7 +145,6 @@ void Overlay::keep_house(Instant now) {
     sessions_.sweep(now - kStrangerPatience,
                     [&](MemberId member) { return membership.find(member) != nullptr; });
     cache_peers();
-    if (ledger_.is_in_use() && now >= next_review_) review_admission(now);
     if (now < next_mark_ && next_mark_ != kNever) return;
     // Members that were started together must not all do this at once.
     const Duration spread = kMarkInterval / 8 / 256 * static_cast<int>(boot_.value() % 256);
@@ -185,7 +181,7 @@ void Overlay::advance(Instant now) {
     if (now >= next_housekeeping_) keep_house(now);
     twins_.advance(now, *node_.membership().self_record());
     seeds_.advance(now);
-    exchange_.advance(now);
+    gates_.advance(now);
     if (announcer_) announcer_->advance(now);
     node_.advance(now);
     summaries_.advance(now, node_);

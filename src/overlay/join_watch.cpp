@@ -238,8 +238,8 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     std::ranges::move(admission_conditions(overlay, now), std::back_inserter(present));
-    if (now - had_company_at_ >= kAlonePatience && !overlay.introductions().refusal() &&
-        own_refusal(overlay) != admission::Reason::evicted) {
+    if (now - had_company_at_ >= kAlonePatience && !overlay.gates().introductions().refusal() &&
+        overlay.gates().own_refusal() != admission::Reason::evicted) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
     }
     if (const auto& hello = overlay.refused_hello(); hello && now - hello->at < kRefusalLife) {

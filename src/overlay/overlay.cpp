@@ -42,6 +42,15 @@ protocol::Record own_record(const Start& start) {
     return record;
 }
 
+Settings with_operator(Settings settings, const Start& start) {
+    if (!settings.operators.empty()) return settings;
+    if (const auto enforcer = admission::enforcer_in(start.admission)) {
+        settings.operators = {*enforcer};
+        settings.is_operator_assumed = true;
+    }
+    return settings;
+}
+
 std::vector<Endpoint> cached_addresses(const Start& start) {
     std::vector<Endpoint> addresses;
     for (const storage::CachedPeer& peer : start.image.peers) addresses.push_back(peer.address);
@@ -51,7 +60,7 @@ std::vector<Endpoint> cached_addresses(const Start& start) {
 }  // namespace
 
 Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> records)
-    : settings_(std::move(settings)),
+    : settings_(with_operator(std::move(settings), start)),
       identity_(identity_of(start)),
       node_(first_record(start), own_record(start), first_epoch(start), settings_.protocol,
             mix64(start.seed), settings_.subscriber_topics, keyed_state_hash(),
@@ -71,17 +80,9 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
       boot_(start.boot),
       random_(mix64(start.seed + 2)),
       strangers_(mix64(start.seed + 5)),
-      introduction_gate_(mix64(start.seed + 5), kIntroductionCost),
-      ledger_({.overlay = settings_.name,
-               .operators = settings_.operators,
-               .self = identity_.member(),
-               .is_required = settings_.is_admission_required || settings_.ticket,
-               .mode_epoch_min = settings_.ticket ? settings_.ticket->ticket.mode_epoch : 0},
-              start.admission),
-      exchange_(ledger_,
-                [this](std::size_t count) { return node_.membership().pick(random_, count); }),
-      introductions_(ledger_, identity_, settings_.ticket, start.admission) {
-    node_.set_record_gate(std::bind_front(&Overlay::lets_record_in, this));
+      gates_(settings_, identity_, node_, random_, start.admission, mix64(start.seed + 5)) {
+    node_.set_record_gate(std::bind_front(&Gates::lets_record_in, &gates_));
+    twins_.set_original(gates_.is_original());
     if (!settings_.groups.empty()) {
         announcer_.emplace([this](MemberId member) { return is_alive(member); },
                            mix64(start.seed + 3));
@@ -165,7 +166,7 @@ void Overlay::replace_listed_seeds(Instant now, const std::vector<std::string>& 
 Instant Overlay::deadline() const {
     return std::min({node_.deadline(), seeds_.deadline(), next_housekeeping_, rotation_.deadline(),
                      rollout_.deadline(), summaries_.deadline(), twins_.deadline(),
-                     exchange_.deadline(), announcer_ ? announcer_->deadline() : kNever});
+                     gates_.deadline(), announcer_ ? announcer_->deadline() : kNever});
 }
 
 }  // namespace grapevine::overlay

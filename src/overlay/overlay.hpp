@@ -8,8 +8,6 @@
 #include <variant>
 #include <vector>
 
-#include "admission/exchange.hpp"
-#include "admission/introductions.hpp"
 #include "base/bytes.hpp"
 #include "base/containers/sliding_queue.hpp"
 #include "base/containers/spares.hpp"
@@ -30,6 +28,7 @@
 #include "overlay/admin/rollout.hpp"
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
+#include "overlay/admission/gates.hpp"
 #include "overlay/limits.hpp"
 #include "overlay/peers/pair_keys.hpp"
 #include "overlay/peers/record_cache.hpp"
@@ -126,18 +125,8 @@ public:
         bool is_overruled = false;  ///< It replaces one that was proposed here.
         friend bool operator==(const ConfigChanged&, const ConfigChanged&) = default;
     };
-    /// New rulings of admission.
-    struct Ruled {
-        std::vector<admission::Ruling> rulings;
-        bool may_exclude = false;  ///< Copies that are under way must prove their keys again.
-    };
-    /// We have counted a use of an invitation.
-    struct Sponsored {
-        std::string name;
-        MemberId host;
-        std::string role;
-        crypto::PublicKey ticket{};
-    };
+    using Ruled = Gates::Ruled;
+    using Sponsored = Gates::Sponsored;
     using Action =
         std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
                      RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
@@ -210,6 +199,8 @@ public:
     void write_failed() { cached_peers_.clear(); }
     /// One input to the node: `overlay.node(now)->forget(now, member)`.
     protocol::Input<protocol::Node, Overlay> node(Instant now) { return {node_, *this, now}; }
+    /// One input to the gates: `overlay.gates(now)->take_rulings(now, rulings)`.
+    protocol::Input<Gates, Overlay> gates(Instant now) { return {gates_, *this, now}; }
     void leave(Instant now);
     void join(Instant now, const std::vector<std::string>& seeds);
     /// See discovery::Seeds::replace_listed.
@@ -255,8 +246,6 @@ public:
     /// by `Summaries::make_notice` and `Notices::propose`.
     Outcome<void> set_summary(Instant now, protocol::SummaryStatement statement,
                               const crypto::Signer& signer);
-    /// Signed rulings of an operator. A false signature or an outdated ruling refuses all of them.
-    Outcome<void> take_rulings(Instant now, const std::vector<admission::Ruling>& rulings);
 
     // -- Outputs --
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
@@ -271,9 +260,8 @@ public:
     [[nodiscard]] const Rotation& rotation() const { return rotation_; }
     [[nodiscard]] const Rollout& rollout() const { return rollout_; }
     [[nodiscard]] const Summaries& summaries() const { return summaries_; }
-    [[nodiscard]] const admission::Ledger& ledger() const { return ledger_; }
-    [[nodiscard]] const admission::Exchange& exchange() const { return exchange_; }
-    [[nodiscard]] const admission::Introductions& introductions() const { return introductions_; }
+    [[nodiscard]] const admission::Ledger& ledger() const { return gates_.ledger(); }
+    [[nodiscard]] const Gates& gates() const { return gates_; }
     /// When it has yielded, the overlay sends nothing any more, and its driver should end it.
     [[nodiscard]] const Twins& twins() const { return twins_; }
     /// To set our own values (`Summaries::set_own`), which causes no action.
@@ -389,7 +377,7 @@ private:
     void tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header);
     void tell_former_life(Instant now, const Endpoint& to, const native::DatagramHeader& header);
 
-    // admission/gates.cpp
+    // admission/introducing.cpp
     /// `header`: of the datagram that is answered.
     void send_introduction(const Endpoint& to, const native::DatagramHeader& header,
                            const std::optional<native::Proof>& proof,
@@ -397,18 +385,8 @@ private:
     void receive_introduction(Instant now, const Endpoint& from,
                               const native::DatagramHeader& header, ByteView sections,
                               Introducing kind);
-    void answer_claim(Instant now, const Endpoint& from, const native::DatagramHeader& header,
-                      const admission::Claim& claim);
     void introduce(Instant now, MemberId peer);
-    bool lets_record_in(Instant now, MemberId from, const wire::SharedRecord& record,
-                        bool is_repair);
-    void want_papers(Instant now, MemberId host, MemberId from);
-    void want_papers_of_entries(Instant now, const std::vector<std::string>& keys);
-    [[nodiscard]] Outcome<void> check_all_know_evictions(
-        Instant now, const std::vector<MemberId>& without) const;
-    void follow_admission(Instant now);
-    void obey_ledger(Instant now, const admission::Ledger::Changes& changes);
-    void review_admission(Instant now);
+    void drain_gates(Instant now);
 
     // twins/greeting.cpp
     void receive_from_twin(Instant now, const Endpoint& from, ByteView datagram,
@@ -442,8 +420,8 @@ private:
     void seek(Instant now, MemberId member, Peer& peer);
     /// Valid until the next call.
     ByteView encode_signed(const wire::Packet& packet);
-    /// Appends it to `sections_` if they hold this packet, and it has a ping.
-    void add_fingerprint_of_rulings(const wire::Packet& packet);
+    /// Appends those of the gates to `sections_` if they hold this packet, and it has a ping.
+    void add_fingerprints(const wire::Packet& packet);
     wire::SharedRecord signed_self(const wire::SharedRecord& record);
 
     // rotating.cpp, rolling.cpp: keys, notices and settings of the whole overlay
@@ -498,11 +476,6 @@ private:
     /// The incarnation is raised this often, so that members can tell us when we start from a copy
     /// of our disk that is older. It costs six flushed writes and six rumors a day.
     static constexpr Duration kMarkInterval = std::chrono::hours(4);
-    /// For passes that are missing or unused. Nothing special in this value.
-    static constexpr Duration kReviewInterval = std::chrono::minutes(1);
-    /// An introduction costs up to six signatures, so a flood from one network costs a sixth of a
-    /// core.
-    static constexpr double kIntroductionCost = 10;
 
     Settings settings_;
     Counters counters_;
@@ -540,12 +513,7 @@ private:
     TokenBucket announcements_{kAnnouncementsPerSecond, kAnnouncementsPerSecond};
     SeenAnnouncements seen_;
     StrangerGate strangers_;
-    StrangerGate introduction_gate_;
-    admission::Ledger ledger_;
-    admission::Exchange exchange_;
-    admission::Introductions introductions_;
-    BoundedMap<std::unordered_map<std::uint64_t, wire::SharedRecord>, kIntroducedMax> introduced_;
-    Instant next_review_{};
+    Gates gates_;
     SlidingQueue<Unanswered> unanswered_;
     wire::SharedRecord unsigned_self_;
     wire::SharedRecord signed_self_;

@@ -142,7 +142,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     }
     const auto key = key_of(now, header, session);
     // With admission even first datagrams are paired. The challenge asks for an introduction.
-    if (!key && ledger_.is_in_use() && holds_key(header.key) && strangers_.admit(now, from, false))
+    if (!key && ledger().is_in_use() && holds_key(header.key) && strangers_.admit(now, from, false))
         challenge(now, from, header, header.counter, datagram.size());
     if (!key || !open(datagram, header, *key, identity_.member(), boot_)) return;
     const auto body = native::decode_data_body(*plain_);
@@ -167,12 +167,13 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
                                     is_proven ? Introducing::request : Introducing::answer);
     const Speaker speaker = speaker_of(now, datagram, header, session);
     // Only an admitted host has the key of a pair.
-    if (speaker != Speaker::itself && (ledger_.is_enforced() || !ledger_.lets_in(header.sender)) &&
+    if (speaker != Speaker::itself &&
+        (ledger().is_enforced() || !ledger().lets_in(header.sender)) &&
         !GV_MUTANT(hear_any_sender)) {
-        if (is_proven && introduction_gate_.admit(now, from, false)) {
-            send_introduction(from, header, {}, introductions_.notice_for(header.sender));
+        if (is_proven && gates_.has_room_for(now, from, false)) {
+            send_introduction(from, header, {}, gates_.introductions().notice_for(header.sender));
             if (const auto decoded = native::decode(body->sections, *records_))
-                introductions_.note_unfit(now, header.sender, decoded->packet);
+                gates_.introductions().note_unfit(now, header.sender, decoded->packet);
         }
         return drop_input(counters_.dropped_unadmitted);
     }
@@ -261,7 +262,7 @@ void Overlay::confirm(MemberId member, Boot boot) {
 void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
     if (!sessions_.peer(from).signatures.has_any(now)) return drop_input(counters_.dropped_limited);
     const auto verified = [this] {
-        return records_->verification_count() + judged_count_ + ledger_.verification_count();
+        return records_->verification_count() + judged_count_ + ledger().verification_count();
     };
     const std::uint64_t before = verified();
     wire::Packet& packet = decoded_.packet;
@@ -271,11 +272,7 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
             return std::holds_alternative<wire::Ack>(section);
         };
         if (std::ranges::any_of(packet, is_ack)) sessions_.peer(from).awaits_ack = false;
-        if (!decoded_.admission.empty()) {
-            const auto messages = admission::decode_messages(decoded_.admission);
-            if (messages) exchange_.receive(now, from, *messages);
-            if (!messages) ++counters_.dropped_malformed;
-        }
+        if (!gates_.receive(now, from, decoded_)) ++counters_.dropped_malformed;
         check_votes(now, from, packet);
         look_for_twins(now, packet);
         node_.receive(now, from, packet);
@@ -294,7 +291,7 @@ void Overlay::receive_hello(Instant now, const Endpoint& from, ByteView datagram
     const auto key = stranger_key(now, from, header);
     if (!key || !open(datagram, header, *key, kNobody, Boot{})) {
         // During a rotation members try each of their keys.
-        if (is_alive(header.sender) || ledger_.is_evicted(header.sender)) return;
+        if (is_alive(header.sender) || ledger().is_evicted(header.sender)) return;
         if (key) refused_hello_ = {from, std::nullopt, now};
         if (!holds_key(header.key)) refused_hello_ = {from, header.key, now};
         return;
@@ -367,7 +364,7 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
 
 /// An evicted seed could answer a hello in the name of a member, and so divert what we send to it.
 bool Overlay::is_impostor(MemberId member, const Endpoint& at) {
-    if (!ledger_.is_enforced() || !is_alive(member) || is_at_home(member, at)) return false;
+    if (!ledger().is_enforced() || !is_alive(member) || is_at_home(member, at)) return false;
     const Peer* const peer = sessions_.find(member);
     return peer == nullptr || peer->endpoint != at;
 }
@@ -375,19 +372,20 @@ bool Overlay::is_impostor(MemberId member, const Endpoint& at) {
 /// Sends our record first, or the answer to `sections` could not prove the key of the pair.
 void Overlay::answer_challenge(Instant now, const Endpoint& at,
                                const native::DatagramHeader& header, const Bytes& sections) {
-    if (ledger_.is_evicted(header.sender)) return;
-    if (ledger_.is_in_use()) {
+    if (ledger().is_evicted(header.sender)) return;
+    if (ledger().is_in_use()) {
         Peer& peer = sessions_.peer(header.sender);
         peer.awaits_introduction = true;
-        send_introduction(at, header, native::Proof{*peer.cookie},
-                          introductions_.request(*signed_self(node_.membership().self_record())));
+        send_introduction(
+            at, header, native::Proof{*peer.cookie},
+            gates_.introductions().request(*signed_self(node_.membership().self_record())));
     }
-    if (!ledger_.is_enforced()) introduce(now, header.sender);
+    if (!ledger().is_enforced()) introduce(now, header.sender);
     Peer* const challenger = sessions_.find(header.sender);
     if (challenger == nullptr || sections.empty()) return;
     send_sections(now, header.sender, *challenger, sections);
     // A member that refuses us would challenge it without end.
-    if (ledger_.is_enforced() && !unanswered_.empty() && unanswered_.back().nonce == counter_)
+    if (ledger().is_enforced() && !unanswered_.empty() && unanswered_.back().nonce == counter_)
         unanswered_.back().sections.clear();
 }
 

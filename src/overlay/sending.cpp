@@ -88,7 +88,7 @@ Bytes Overlay::buffer_for(std::size_t size) {
 }
 
 void Overlay::transmit(const Endpoint& to, Bytes bytes, const Endpoint& from) {
-    if (!twins_.yielded_to() && !ledger_.is_evicted(identity_.member()))
+    if (!twins_.yielded_to() && !ledger().is_evicted(identity_.member()))
         put_out(to, std::move(bytes), from);
 }
 
@@ -136,7 +136,7 @@ void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packe
 }
 
 void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView sections) {
-    if (!ledger_.lets_in(to)) return;
+    if (!ledger().lets_in(to)) return;
     if (peer.unheard_count < kUnheardMax) {
         ++peer.unheard_count;
     } else {
@@ -146,7 +146,7 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
     }
     // A peer that has proven the key of the pair can open it, unless it has forgotten us since.
     const PairKey* pair = pair_with(now, to, peer.boot);
-    const bool must_pair = ledger_.is_enforced() && !GV_MUTANT(send_unpaired);
+    const bool must_pair = ledger().is_enforced() && !GV_MUTANT(send_unpaired);
     if (must_pair && pair == nullptr) return;
     const bool is_paired =
         must_pair || (pair != nullptr && peer.is_confirmed && peer.paired_boot == peer.boot);
@@ -207,7 +207,7 @@ ByteView Overlay::encode_signed(const wire::Packet& packet) {
     sections_.clear();
     if (std::ranges::none_of(packet, has_own)) {
         native::append(sections_, packet);
-        add_fingerprint_of_rulings(packet);
+        add_fingerprints(packet);
         return sections_;
     }
     wire::Packet signed_packet = packet;
@@ -220,23 +220,20 @@ ByteView Overlay::encode_signed(const wire::Packet& packet) {
         }
     }
     native::append(sections_, signed_packet);
-    add_fingerprint_of_rulings(packet);
+    add_fingerprints(packet);
     return sections_;
 }
 
-void Overlay::add_fingerprint_of_rulings(const wire::Packet& packet) {
+void Overlay::add_fingerprints(const wire::Packet& packet) {
     const auto has_summary = [](const wire::Section& section) {
         return std::holds_alternative<wire::Ping>(section) ||
                std::holds_alternative<wire::Heartbeats>(section);
     };
     // The rest of the sections is for padding and the pair tag.
-    if (!ledger_.is_in_use() || packet.size() > kSectionsMax / 2 ||
+    if (!ledger().is_in_use() || packet.size() > kSectionsMax / 2 ||
         std::ranges::none_of(packet, has_summary))
         return;
-    const Bytes section =
-        admission::encode_sections(native::SectionType::admission,
-                                   {admission::Fingerprint{ledger_.fingerprint()}})
-            .front();
+    const Bytes section = gates_.fingerprints();
     if (sections_.size() + section.size() + kProofBytesMax + native::kPairTagSectionBytes <=
         kPacketBytesMax)
         sections_.insert(sections_.end(), section.begin(), section.end());

@@ -61,9 +61,11 @@ void apply_admission(const Overlay& overlay, service::EntryPage& page) {
                   [&](const auto& entry) { return is_hidden(ledger, entry.key, entry.value); });
     if (!page.next.empty()) return;
     // Services are missing while the passes of their hosts are on their way.
-    if (ledger.is_enforced() && page.is_newcomer && overlay.exchange().wanted_count() > 0)
+    if (ledger.is_enforced() && page.is_newcomer && overlay.gates().exchange().wanted_count() > 0)
         page.is_synced = page.is_complete = false;
     page.own_role.mode = ledger.mode();
+    if (const auto permitted = overlay.gates().check_may_change(); !permitted)
+        page.own_role.refusal = permitted.error();
     if (const control::Role* const role = ledger.role_of(ledger.setup().self))
         page.own_role.role = *role;
     for (const auto& [subject, held] : ledger.rulings()) {

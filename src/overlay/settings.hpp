@@ -40,6 +40,9 @@ struct Settings {
     std::vector<crypto::OverlayKey> keys;
     /// Who may sign notices. Empty: every member may sign notices of rotation, and no others.
     std::vector<crypto::PublicKey> operators;
+    /// Set by the overlay: `operators` was empty although the stored mode is `enforce`, and now has
+    /// the author of that ruling. Without an operator every member would refuse this host.
+    bool is_operator_assumed = false;
     /// Enforces admission until a ruling says otherwise. A ticket implies that.
     bool is_admission_required = false;
     std::optional<admission::SecretTicket> ticket;

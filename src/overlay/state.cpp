@@ -72,7 +72,7 @@ crypto::OverlayKey copy_key_of_pair(const crypto::OverlayKey& key, const PairKey
 }  // namespace
 
 std::optional<Overlay::CopyKey> Overlay::key_to_fetch(Instant now, MemberId from) {
-    if (!ledger_.is_enforced()) return CopyKey{copy_keys().front(), ""};
+    if (!ledger().is_enforced()) return CopyKey{copy_keys().front(), ""};
     const Peer* const peer = route(from);
     const PairKey* const pair = peer == nullptr ? nullptr : pair_with(now, from, peer->boot);
     if (pair == nullptr) return std::nullopt;
@@ -87,7 +87,7 @@ std::optional<crypto::OverlayKey> Overlay::key_to_serve(Instant now, KeyId id,
     const std::vector<crypto::OverlayKey> keys = copy_keys();
     const auto key = std::ranges::find(keys, id, &crypto::OverlayKey::id);
     if (key == keys.end()) return std::nullopt;
-    if (holder.empty() && (!ledger_.is_enforced() || GV_MUTANT(copy_for_anybody))) return *key;
+    if (holder.empty() && (!ledger().is_enforced() || GV_MUTANT(copy_for_anybody))) return *key;
     if (holder.size() != 2 * kDigits) return std::nullopt;
     const auto member = parse_number<std::uint64_t>(holder.substr(0, kDigits), 16);
     const auto boot = parse_number<std::uint64_t>(holder.substr(kDigits), 16);

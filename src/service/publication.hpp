@@ -153,17 +153,7 @@ using EntryWrites = std::vector<std::pair<EntryName, std::optional<Bytes>>>;
 /// A change of this key says that any entry may have been hidden or shown: read all again.
 inline constexpr std::string_view kAllEntriesKey = kPrefix;
 
-/// What admission lets this host publish. While its role is not known, it is refused nothing.
-struct OwnRole {
-    control::AdmissionMode mode = control::AdmissionMode::off;
-    std::optional<control::Role> role{};
-
-    /// Null unless it is enforced.
-    [[nodiscard]] const control::Role* binding() const {
-        return role && mode == control::AdmissionMode::enforce ? &*role : nullptr;
-    }
-    friend bool operator==(const OwnRole&, const OwnRole&) = default;
-};
+using control::OwnRole;
 
 /// A part of all entries of services, by key.
 struct EntryPage {

@@ -354,7 +354,7 @@ void Checkers::settled(HostIndex host) {
     if (++inputs_ < kInputsPerInvariants + size && world_.size() > kSmallWorld) return;
     inputs_ = 0;
     node.check_invariants();
-    world_.overlay(host).ledger().check_invariants();
+    world_.overlay(host).gates().check_invariants();
 }
 
 void Checkers::check_second() {

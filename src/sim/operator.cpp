@@ -1,5 +1,6 @@
 #include "sim/operator.hpp"
 
+#include <tuple>
 #include <utility>
 
 #include "overlay/admission/reports.hpp"
@@ -14,7 +15,7 @@ Outcome<void> rule(World& world, HostIndex host, const crypto::Identity& signer,
             const admission::Draft draft = GV_TRY(draft_rulings(overlay, now, order));
             for (const admission::Ruling& ruling : draft.rulings) {
                 assert(follows_from(order, ruling));
-                GV_TRY_VOID(overlay.take_rulings(
+                GV_TRY_VOID(overlay.gates(now)->take_rulings(
                     now, {signed_by(signer, overlay.settings().name, ruling)}));
             }
             return {};
@@ -33,7 +34,13 @@ admission::SecretTicket invite(World& world, const std::vector<HostIndex>& spons
         terms.sponsors.push_back(world.overlay(host).signer().public_key());
     std::array<std::uint8_t, 32> seed{};
     for (std::uint8_t& byte : seed) byte = static_cast<std::uint8_t>(world.random().next());
-    return issue_ticket(signer, overlay.settings().name, std::move(terms), seed);
+    admission::SecretTicket secret =
+        issue_ticket(signer, overlay.settings().name, std::move(terms), seed);
+    // A host that is refused takes none, and then the register learns of it at its first use.
+    std::ignore = world.command(sponsors.front(), "invite", [&](overlay::Overlay& at, Instant now) {
+        return at.gates(now)->take_invitation(now, secret.ticket);
+    });
+    return secret;
 }
 
 }  // namespace grapevine::sim

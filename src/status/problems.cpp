@@ -547,12 +547,16 @@ void add_dismissals(const HostView& host, bool is_isolated, const std::set<std::
     };
     if (host.has_failed()) {
         if (is_isolated) dismissed.ids.emplace_back("isolated");
-        if (is_isolated || is_named("zone", host.zone) || is_named("member", host.name))
+        if (is_isolated || is_named("zone", host.zone) || is_named("member", host.name)) {
             dismissed.dismissals.push_back({host.id, "", now_ms});
+            dismissed.has_hosts = true;
+        }
     }
     for (const InstanceView& instance : host.instances) {
-        if (instance.state == InstanceState::crashed && is_named("crashed", instance.service))
-            dismissed.dismissals.push_back({host.id, instance.id, instance.since_ms});
+        if (instance.state != InstanceState::crashed || !is_named("crashed", instance.service))
+            continue;
+        dismissed.dismissals.push_back({host.id, instance.id, instance.since_ms});
+        dismissed.services.push_back(instance.service);
     }
 }
 
@@ -629,6 +633,7 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
             if (host.id != overview.self || wanted != "unserved:" + each.service) continue;
             dismissed.ids.push_back(wanted);
             dismissed.unserved.push_back(each.service);
+            dismissed.services.push_back(each.service);
         }
     }
     std::ranges::sort(dismissed.ids);

@@ -34,6 +34,8 @@ struct Dismissed {
     std::vector<std::string> ids;
     std::vector<service::Dismissal> dismissals;
     std::vector<std::string> unserved{};  ///< The services whose testimony this host withdraws.
+    bool has_hosts = false;  ///< This and the next: what it needs the right to silence.
+    std::vector<std::string> services{};
 };
 /// `wanted`: the id of a problem of `view`, or the name of a member, zone or service. Refused if
 /// there is no such problem, or if it can still end by itself.

@@ -203,6 +203,9 @@ void Watch::end_dealt_with(Instant now) {
 
 Outcome<RetirementPlan> Watch::retire(Instant now, const control::RetireRequest& request) {
     RetirementPlan plan = GV_TRY(plan_retirement(overview(now), request));
+    if (!plan.view.hosts.empty()) GV_TRY_VOID(request.remit.permit_group());
+    for (const std::string& name : plan.view.services)
+        GV_TRY_VOID(request.remit.permit_service(name));
     if (request.is_dry_run) {
         plan.writes.clear();
     } else {
@@ -211,9 +214,12 @@ Outcome<RetirementPlan> Watch::retire(Instant now, const control::RetireRequest&
     return plan;
 }
 
-Outcome<Dismissed> Watch::dismiss(Instant now, const std::string& problem) {
+Outcome<Dismissed> Watch::dismiss(Instant now, const std::string& problem,
+                                  const control::Remit& remit) {
     const control::StatusView& listed = view(now);
     Dismissed dismissed = GV_TRY(status::dismiss(overview(now), listed, problem, ms_of(now)));
+    if (dismissed.has_hosts) GV_TRY_VOID(remit.permit_group());
+    for (const std::string& name : dismissed.services) GV_TRY_VOID(remit.permit_service(name));
     add_dismissals(dismissed.dismissals);
     std::erase_if(testimonies_, [&](const service::Testimony& each) {
         return std::ranges::count(dismissed.unserved, each.service) > 0;

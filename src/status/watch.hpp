@@ -71,7 +71,8 @@ public:
     /// The registry must `advance` after this call, and after `dismiss`.
     void tick(service::Moment moment, const Surroundings& surroundings);
     /// The caller withdraws the testimony that the result names.
-    Outcome<Dismissed> dismiss(Instant now, const std::string& problem);
+    Outcome<Dismissed> dismiss(Instant now, const std::string& problem,
+                               const control::Remit& remit = {});
     /// The caller writes the entries, and calls `end_dealt_with` then.
     Outcome<RetirementPlan> retire(Instant now, const control::RetireRequest& request);
     /// The incidents that a person has just ended need no calm.

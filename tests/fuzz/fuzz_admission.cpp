@@ -2,6 +2,7 @@
 
 #include "admission/exchange.hpp"
 #include "admission/introductions.hpp"
+#include "admission/register.hpp"
 #include "storage/checked.hpp"
 
 // The decoders of admission never crash, what they accept encodes to the same bytes, and no
@@ -18,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         ruling && (to_text(*ruling) != text || sentence_of(*ruling).empty()))
         std::abort();
     std::vector<storage::Entry> stored;
-    for (const char* const row : {"ruling/", "pass/", "uses/"})
+    for (const char* const row : {"ruling/", "pass/", "uses/", "enrolment/", "ticket/"})
         stored.push_back({row, *storage::checked_write("", row, input).value});
     Ledger ledger({"prod", {self.public_key()}}, stored);
     Introductions introductions(ledger, self, std::nullopt, stored);
@@ -30,6 +31,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         Writer(again).bytes(Reader(ByteView(section).subspan(1)).sized_bytes(SIZE_MAX, "").value());
     if (again != input) std::abort();
     Exchange(ledger, {}).receive({}, MemberId(1), *messages);
+    Register entries(ledger, stored);
+    const std::size_t tickets = entries.tickets().size();
+    (void)entries.receive({}, 0, *messages);
+    if (entries.tickets().size() != tickets) std::abort();
     wire::native::DecodingIntern records;
     (void)introductions.hear(MemberId(1), *messages, records);
     storage::Batch batch;

@@ -6,6 +6,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from daemons import run
 from discovery import Case, Request
 from harness import Agent, Follower
 from renderers import QUICK, Renderer
@@ -205,6 +206,81 @@ class Admission(Case):
         self.is_refused(self.arrive("four", short["token"]), "has expired")
         self.ok(three, "join", self.rule("invite"), "--timeout", "1m")
         self.becomes(lambda: two.sees("one", "two", "three"), True)
+
+    def test_evict_sums_up_a_fleet_and_names_the_invitation_that_is_still_open(self) -> None:
+        fleet = self.rule("invite", "--role", "web", "--uses", 9)
+        hosts = {}
+        for name in ("stolen", "stays", "ended", "hangs"):
+            hosts[name] = Agent("--name", name, "--bind", "127.0.0.1:0", "--join", fleet,
+                                "--ephemeral", "on")
+            self.addCleanup(hosts[name].__exit__)
+            hosts[name].start()
+            self.becomes(lambda: self.register(hosts[name], "web"), 200)
+        self.becomes(lambda: self.hosts(self.one), sorted(hosts))
+        for name in ("ended", "hangs"):
+            hosts[name].stop()
+        self.becomes(lambda: self.one.run("retire", "ended")[0], 0)
+        self.becomes(lambda: "(1 gone)" in self.ok(self.one, "admission"), True)
+        renewed = json.loads(self.rule("invite", "--role", "web", "--uses", 9, "--json"))["id"]
+        self.becomes(lambda: renewed[:12] in self.ok(hosts["stays"], "admission"), True)
+        self.rule("evict", "stolen", "--dry-run")
+        said = self.rule("evict", "stolen")
+        self.assertLessEqual(len(said.splitlines()), 10)
+        for part in ("2 of 3 members hold the ruling", "no longer admitted: 1 host",
+                     "still admitted: 2 hosts (hangs, stays)", renewed, f"withdraw {renewed[:12]}"):
+            self.assertIn(part, said)
+        drafts = [line for line in self.one.log().splitlines() if 'action="evict"' in line]
+        self.assertEqual(["dry_run" in line for line in drafts], [True, False])
+        self.rule("admission", "withdraw", renewed[:12])
+        self.assertIn("no invitation is open", self.ok(self.one, "admission"))
+        self.becomes(lambda: "evicted" in hosts["stolen"].run("record", "set", "a", "b")[2], True)
+
+    def test_evict_fails_on_a_daemon_that_reaches_nobody(self) -> None:
+        for daemon in (self.member("two"), self.member("stolen")):
+            daemon.kill()
+        code, out, _ = self.one.run("evict", "stolen", "--operator-key", self.key,
+                                    "--timeout", "1s")
+        self.assertEqual((code, "is evicted" in out, "1 of 2 members" in out), (5, False, True))
+
+    def test_a_refused_host_acknowledges_nothing_and_takes_an_older_invitation(self) -> None:
+        older, wrong = self.rule("invite"), self.rule("invite", "--name", "db-*")
+        two = self.arrive("two", wrong)
+        self.is_refused(two, "is for another name")
+        self.assertEqual(two.ask_overlay("PUT", "/state/a", {"value": "lost"}).status, 503)
+        self.becomes(lambda: self.register(two, "web"), 503)
+        self.ok(two, "join", older, "--timeout", "1m")
+        self.ok(two, "state", "put", "a", "kept")
+        self.assertEqual(self.register(two, "web"), 200)
+
+    def test_a_rename_waits_for_the_operator(self) -> None:
+        two = Agent("--bind", "127.0.0.1:0", "--join", self.rule("invite"))
+        self.addCleanup(two.__exit__)
+        (two.folder / "grapevine.toml").write_text('name = "two"')
+        two.start()
+        self.becomes(lambda: two.sees("one", "two"), True)
+        self.assertEqual(self.register(two, "web"), 200)
+        (two.folder / "grapevine.toml").write_text('name = "zwei"')
+        code, _, err = two.run("reload")
+        own = two.ask_overlay("GET", "/admission").json["self"]
+        self.assertEqual((code, f"admit {own} --name zwei" in err), (1, True), err)
+        self.rule("admit", own, "--name", "zwei")
+        self.becomes(lambda: two.run("reload")[0], 0)
+        self.becomes(lambda: self.hosts(self.one), ["zwei"])
+
+    def test_a_limited_role_silences_only_its_own_services(self) -> None:
+        two, three = self.member("two"), self.arrive("three", self.rule("invite"))
+        self.becomes(lambda: self.register(three, "db"), 200)
+        for name in ("web", "pay"):
+            run("service", "run", name, "--port", 81, "--", "sh", "-c", "sleep 1; exit 3",
+                GRAPEVINE_STATE=str(three.state))
+            self.becomes(lambda: f"crashed:{name}" in two.ask_overlay("GET", "/status").text, True)
+        self.assertIn("the role 'web'", two.run("dismiss", "crashed:pay")[2])
+        self.ok(two, "dismiss", "crashed:web")
+        self.assertIn('audit: dismissProblem overlay="demo" problem="crashed:web"', two.log())
+        three.stop()
+        self.becomes(lambda: two.status_of("three"), "left")
+        self.assertIn("limited role", two.run("retire", "three")[2])
+        self.becomes(lambda: self.one.run("retire", "three")[0], 0)
 
     def test_a_role_limits_services_and_keys(self) -> None:
         two = self.member("two")

@@ -23,7 +23,13 @@ namespace grapevine::api {
 /// kind has its own `kAuditLinesPerMinuteMax`. One thread. Must be owned by a shared pointer.
 class AuditLog : public std::enable_shared_from_this<AuditLog> {
 public:
-    enum class Kind : std::uint8_t { key_deletion, deregistration, drain, administration };
+    enum class Kind : std::uint8_t {
+        key_deletion,
+        deregistration,
+        drain,
+        dismissal,
+        administration
+    };
     /// May be empty. It can be called after the end of the API.
     using Sink = std::function<void(std::string_view line)>;
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <fmt/core.h>
 
+#include "api/auth/removals.hpp"
 #include "base/json.hpp"
 #include "base/text/encoding.hpp"
 
@@ -11,16 +12,12 @@ namespace {
 
 /// No other field of a body is logged, because it could hold a secret.
 constexpr std::array kAuditedFields = {"name",   "names",  "kind",    "part", "without",
-                                       "scopes", "action", "targets", "role"};
+                                       "scopes", "action", "targets", "role", "problem"};
 
 std::optional<AuditLog::Kind> audit_kind_of(const Route& route) {
     if (route.method == "GET") return std::nullopt;
     if (route.access == Access::admin) return AuditLog::Kind::administration;
-    if (route.pattern.ends_with("/maintenance")) return AuditLog::Kind::drain;
-    if (route.method != "DELETE") return std::nullopt;
-    if (route.pattern.ends_with("{key}")) return AuditLog::Kind::key_deletion;
-    if (route.pattern.ends_with("{service}")) return AuditLog::Kind::deregistration;
-    return std::nullopt;
+    return removal_of(route.operation).audit;
 }
 
 std::string audited_fields_of(std::string_view text) {
@@ -55,7 +52,8 @@ void audit_by_route(Service& service, Call& call) {
     std::string what(call.route->operation);
     for (const auto& [name, value] : call.path)
         what += fmt::format(" {}={}", name, audit_text(value));
-    if (kind == AuditLog::Kind::administration) what += audited_fields_of(call.request.body);
+    if (kind == AuditLog::Kind::administration || kind == AuditLog::Kind::dismissal)
+        what += audited_fields_of(call.request.body);
     audit_call(service, call, *kind, std::move(what));
 }
 

@@ -8,8 +8,8 @@
 // of the call, so they must run before its answer.
 namespace grapevine::api {
 
-/// Decides by the route: all changes with `Access::admin`, drains, and deletions. The line has the
-/// operation, the values in the path, and those fields of the body that name a target.
+/// Decides by the route: all changes with `Access::admin`, and what `removals` names. The line has
+/// the operation, the values in the path, and those fields of the body that name a target.
 void audit_by_route(Service& service, Call& call);
 
 /// For the end of a part of a session: only its handler knows that it deregisters an instance.

@@ -231,6 +231,10 @@ Outcome<void> take_condition_report(Service& service, const Call& call) {
                               condition.text,
                               condition.cure});
     }
+    // A report replaces the last one of its reporter, so a limited token could end others' alarms.
+    if (const auto& token = call.caller.token;
+        token && (!token->services.empty() || !token->limits.is_empty()))
+        report.reporter += '\n' + token->id;
     return service.control().report_conditions(overlay, report.reporter, std::move(conditions));
 }
 

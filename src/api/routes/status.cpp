@@ -265,8 +265,10 @@ void handle_retirement(Service& service, const CallPointer& call) {
     if (request.kind == Kind::any && !body->kind.empty())
         return call->refuse(Refusal{Refusal::Code::invalid, "it is neither host nor service",
                                     "write one of these, or leave it out", "kind"});
-    read_lists(service, call, [call, request](control::Services& services) {
-        services.status().retire(request, answer(call));
+    read_lists(service, call, [&service, call, request](control::Services& services) {
+        control::RetireRequest limited = request;
+        limited.remit = remit_of(service, *call);
+        services.status().retire(limited, answer(call));
     });
 }
 
@@ -302,8 +304,8 @@ void handle_dismissal(Service& service, const CallPointer& call) {
     auto body = decode<DismissalBody>(call->request.body);
     if (!body) return call->refuse(body.error());
     read_lists(service, call,
-               [call, problem = body->problem](control::Services& services) {
-                   auto ids = services.status().dismiss(problem);
+               [&service, call, problem = body->problem](control::Services& services) {
+                   auto ids = services.status().dismiss(problem, remit_of(service, *call));
                    if (!ids) return call->refuse(ids.error());
                    call->reply(encode(DismissalAnswer{*std::move(ids)}));
                },
@@ -358,7 +360,8 @@ Routes status_routes() {
         Route("POST /v1/overlays/{overlay}/status/dismissals", "dismissProblem", Access::publish,
               handle_dismissal)
             .about("Dismiss a dead member or zone, a crash, or what the callers of this host lack",
-                   "A member is retired, and a crashed instance is deregistered.")
+                   "A member is retired, unless the token or the role of this host is limited. A "
+                   "crashed instance is deregistered, if both include its service.")
             .takes<DismissalBody>()
             .answers<DismissalAnswer>()
             .fails_with({ProblemKind::conflict}),

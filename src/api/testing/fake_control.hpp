@@ -214,8 +214,11 @@ public:
         control::AdmissionView view;
         view.roles = {{"web", {"web*"}}};
         view.hosts = {{MemberId(7), "a", "K", "alive", "web"}};
+        view.invitations = {{.id = "I", .role = "web", .names = "*", .sponsors = {{MemberId(7)}}}};
         return view;
     }
+    Outcome<void> take_invitation(const std::string& /*ticket*/) override { return {}; }
+    control::EvictionHolders eviction_holders() const override { return {2, {"b"}}; }
     Outcome<control::Rulings> draft_rulings(const control::AdmissionOrder& order) const override {
         return control::Rulings{order.targets};
     }

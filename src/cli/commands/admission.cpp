@@ -1,40 +1,36 @@
+#include <algorithm>
 #include <fmt/ranges.h>
 #include <set>
+#include <thread>
 
 #include "admission/documents.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/reader_wait.hpp"
 #include "cli/ruling.hpp"
+#include "cli/views/admission_view.hpp"
 #include "daemon/settings/invitation.hpp"
+#include "daemon/settings/overlay_spec.hpp"
+#include "runtime/clock.hpp"
 
 // Which hosts belong to an overlay, and what they may publish.
 namespace grapevine::cli {
 namespace {
 
+using namespace std::chrono_literals;
 using OrderAction = control::AdmissionOrder::Action;
 
-std::string admission_page(const json::value& view, const Paint& paint) {
-    std::string page = fmt::format("mode: {}\n", safe_text(text_at(view, "mode")));
-    if (const std::string refusal = text_at(view, "refusal"); !refusal.empty()) {
-        page += paint(Style::bad, "this host is not admitted: " + safe_text(refusal)) +
-                fmt::format("\n{}\n", safe_text(text_at(view, "cure")));
+struct ShowAdmission : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    Flag shows_all{this, "--all", "Also list each host that is gone, if there are many."};
+
+    Attempt<void> run() override {
+        return print(GV_TRY(remote.get("/admission")),
+                     [&](const json::value& view, const Paint& paint) {
+                         return admission_page(view, paint, *shows_all);
+                     });
     }
-    if (const json::array& roles = items_at(view, "roles"); !roles.empty()) {
-        page += "\n" + table_of(roles,
-                                {{"ROLE", "/name"},
-                                 {"SERVICES", "/services", {}, show_text, kFlowing},
-                                 {"KEYS", "/keys", {}, show_text, kFlowing}},
-                                paint);
-    }
-    return page + "\n" +
-           table_of(items_at(view, "hosts"),
-                    {{"HOST", "/name"},
-                     {"ID", "/id"},
-                     {"STATUS", "/status"},
-                     {"ROLE", "/role"},
-                     {"ENFORCE REFUSES IT BECAUSE", "/problem", {}, show_text, kFlowing}},
-                    paint);
-}
+};
 
 struct RulingCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
@@ -49,16 +45,22 @@ struct RulingCommand : OverlayCommand {
         return rule(remote, key, wanted, console, *is_dry_run ? Ruling::only_show : Ruling::submit);
     }
 
-    Attempt<void> show(const json::array& sentences) {
-        return print(json::object{{"rulings", sentences}}, [&](const json::value&, const Paint&) {
+    Attempt<void> show(const Ruled& ruled) {
+        return print(json::object{{"rulings", ruled.sentences}}, [&](const json::value&,
+                                                                     const Paint&) {
             std::string page = *is_dry_run ? "nothing has changed; this would be decided:\n" : "";
-            for (const json::value& each : sentences) page += safe_text(text_of(each)) + "\n";
-            return page;
+            // The rulings for the hosts that stay are last, and one line sums them up.
+            const std::size_t folded = *is_dry_run ? 0 : items_at(ruled.withdrawal, "kept").size();
+            for (std::size_t at = 0; at + folded < ruled.sentences.size(); ++at)
+                page += safe_text(text_of(ruled.sentences[at])) + "\n";
+            json::value hosts = ruled.withdrawal;
+            if (hosts.is_object()) hosts.as_object().erase("invitations");
+            return page + withdrawal_line(hosts);
         });
     }
 
     Attempt<void> order(const control::AdmissionOrder& wanted) {
-        return show(GV_TRY(submit(wanted)).sentences);
+        return show(GV_TRY(submit(wanted)));
     }
 };
 
@@ -66,12 +68,17 @@ struct Admit : RulingCommand {
     using RulingCommand::RulingCommand;
 
     ListOption hosts{this, "host HOST", "Names, patterns with *, or ids.", kRequired, NotEmpty{}};
-    TextOption role{this, "--role NAME", "Default: the role that a host has, or else any.",
+    TextOption role{this, "--role NAME",
+                    "Default: the role that a host has or was invited with, or else any.",
                     NotEmpty{}};
     Flag is_forced{this, "--force", "Also if that takes published services out of the lists."};
 
+    TextOption name{this, "--name NAME",
+                    "The name that one host, given by its id, is about to take.", NotEmpty{}};
+
     Attempt<void> run() override {
-        return order({OrderAction::admit, *hosts, {*role}, *is_forced});
+        if (!name->empty()) GV_TRY_VOID(attempt(daemon::check_member_name(*name), ExitCode::usage));
+        return order({OrderAction::admit, *hosts, {*role}, *is_forced, {}, *name});
     }
 };
 
@@ -81,42 +88,78 @@ struct Evict : RulingCommand {
     ListOption hosts{this, "host HOST", "Names or ids.", kRequired, NotEmpty{}};
     /// Instead of the timeout of the request.
     DurationOption timeout{
-        this, "--timeout", "How long to wait for the readers.", {.preset = "30s"}};
+        this, "--timeout", "How long to wait for the members and the readers.", {.preset = "30s"}};
 
     Attempt<void> run() override {
+        const runtime::SteadyClock clock;
+        const Instant end = clock.now() + *timeout;
         const Ruled ruled = GV_TRY(submit({OrderAction::evict, *hosts}));
-        if (*is_dry_run) return show(ruled.sentences);
-        if (!*is_json) GV_TRY_VOID(show(ruled.sentences));
-        console.out.flush();
+        if (*is_dry_run) return show(ruled);
+        json::object answer{{"rulings", ruled.sentences}, {"withdrawal", ruled.withdrawal}};
         json::array readers;
-        auto followed = warn_of_absent_members();
-        if (followed) followed = await_readers_of(ruled.evicted, readers);
-        if (!followed) followed.error().message.insert(0, "the eviction holds, but ");
-        if (*is_json)
-            GV_TRY_VOID(print(json::object{{"rulings", ruled.sentences}, {"services", readers}}));
+        auto followed = report(ruled, clock, end, answer);
+        if (followed) {
+            followed = await_readers_of(
+                ruled.evicted, std::max<std::int64_t>((end - clock.now()) / 1ms, 1000), readers);
+            if (!followed) followed.error().message.insert(0, "the eviction holds, but ");
+        }
+        answer["services"] = std::move(readers);
+        if (*is_json) GV_TRY_VOID(print(answer));
         return followed;
     }
 
 private:
-    Attempt<void> warn_of_absent_members() {
-        constexpr std::size_t kShown = 8;
+    /// Says what is done and what is left. Fails if members may still serve the evicted hosts.
+    Attempt<void> report(const Ruled& ruled, const runtime::SteadyClock& clock, Instant end,
+                         json::object& answer) {
+        const json::value holders = GV_TRY(await_holders(clock, end));
         const json::value view = GV_TRY(remote.get("/admission"));
+        const bool is_alone =
+            number_at(holders, "count") == 1 &&
+            !(items_at(holders, "unreached").empty() && items_at(holders, "pending").empty());
+        answer["holders"] = holders;
+        json::array& open = answer["open_invitations"].emplace_array();
+        for (const json::value& each : items_at(view, "invitations")) {
+            if (value_at(each, "is_open") == true) open.push_back(each);
+        }
+        const bool is_held = !is_alone && items_at(holders, "pending").empty();
+        if (!*is_json) {
+            console.out << evicted_line(ruled, is_alone);
+            // Daemons before 0.5.0 know neither.
+            if (!holders.is_null()) {
+                console.out << holders_line(holders) << withdrawal_line(ruled.withdrawal)
+                            << open_invitations_lines(view);
+            }
+            if (is_held) console.out << next_command_line(view);
+            console.out.flush();
+        }
+        if (is_held) return {};
+        return fail(
+            ExitCode::timed_out,
+            is_alone
+                ? "no other member has confirmed the eviction, so they may still serve the host"
+                : "not every living member has confirmed the eviction",
+            is_alone ? "run the same command on a member that reaches the others"
+                     : "run the command again; if that does not help, run it on such a member");
+    }
+
+    static std::string evicted_line(const Ruled& ruled, bool is_alone) {
         Texts names;
-        for (const json::value& host : items_at(view, "hosts")) {
-            const std::string status = text_at(host, "status");
-            if (status == "dead" || status == "left") names.push_back(text_at(host, "name"));
+        for (const json::value& host : ruled.evicted)
+            names.push_back(safe_text(fmt::format("{} ({})", name_of(host), text_at(host, "id"))));
+        const std::string all = control::some_of(names);
+        if (is_alone) return fmt::format("only this daemon holds the eviction of {}\n", all);
+        return fmt::format("{} {} evicted\n", all, names.size() > 1 ? "are" : "is");
+    }
+
+    /// Null if the daemon cannot tell.
+    Attempt<json::value> await_holders(const runtime::SteadyClock& clock, Instant end) {
+        for (;; std::this_thread::sleep_for(100ms)) {
+            auto holders = remote.get("/admission/holders");
+            if (!holders && holders.error().code == ExitCode::not_found) return json::value();
+            if (!holders || items_at(*holders, "pending").empty() || clock.now() >= end)
+                return holders;
         }
-        if (names.empty()) return {};
-        if (const std::size_t count = names.size(); count > kShown) {
-            names.resize(kShown);
-            names.push_back(fmt::format("and {} more", count - kShown));
-        }
-        console.err << safe_text(fmt::format(
-                           "warning: these members cannot be reached, and serve an evicted host "
-                           "until they have met one that knows of the eviction: {}",
-                           fmt::join(names, ", ")))
-                    << '\n';
-        return {};
     }
 
     /// Of all services, because a reader can have a host that has deregistered since.
@@ -136,10 +179,10 @@ private:
     }
 
     /// Adds the daemon's answers to `answers`.
-    Attempt<void> await_readers_of(const json::array& evicted, json::array& answers) {
+    Attempt<void> await_readers_of(const json::array& evicted, std::int64_t wait_ms,
+                                   json::array& answers) {
         std::vector<AwaitedList> lists = GV_TRY(lists_to_await(evicted));
-        await_all_readers(lists, console, timeout.ms(),
-                          *is_json ? Progress::hidden : Progress::shown);
+        await_all_readers(lists, console, wait_ms, Progress::hidden);
         std::set<std::string> behind;
         for (const AwaitedList& one : lists) {
             const json::value answer = GV_TRY(one.answer);
@@ -152,7 +195,7 @@ private:
         return fail(ExitCode::timed_out,
                     fmt::format("these readers have not confirmed it, and may still use what is "
                                 "evicted: {}",
-                                fmt::join(behind, "; ")),
+                                control::some_of({behind.begin(), behind.end()})),
                     "start or repair them, and run this command again; if such a host is off, run "
                     "'grapevine retire HOST'");
     }
@@ -196,16 +239,25 @@ struct AdmissionRole : RulingCommand {
 struct AdmissionWithdraw : RulingCommand {
     using RulingCommand::RulingCommand;
 
-    TextOption invitation{this, "invitation TOKEN|ID",
-                          "The token, or the id that `invite` printed.", kRequired};
+    ListOption invitations{this, "invitation INVITATION|ID",
+                           "An invitation, or an id that `grapevine admission` lists."};
+    Flag is_all{this, "--all", "Every invitation so far, also those that no member knows."};
 
     Attempt<void> run() override {
-        if (!daemon::looks_like_invitation(*invitation))
-            return order({OrderAction::withdraw, {*invitation}});
-        const auto parsed = GV_TRY(attempt(daemon::parse_invitation(*invitation), ExitCode::usage));
+        if (*is_all == !invitations->empty() || std::ranges::count(*invitations, "*") > 0)
+            return fail(ExitCode::usage, "this needs either invitations or --all",
+                        "'grapevine admission' lists their ids");
+        Texts ids;
+        for (const std::string& each : *invitations) ids.push_back(GV_TRY(id_of(each)));
+        return order({OrderAction::withdraw, *is_all ? Texts{"*"} : ids});
+    }
+
+private:
+    static Attempt<std::string> id_of(const std::string& text) {
+        if (!daemon::looks_like_invitation(text)) return text;
+        const auto parsed = GV_TRY(attempt(daemon::parse_invitation(text), ExitCode::usage));
         const auto secret = admission::parse_ticket(parsed.ticket);
-        if (secret)
-            return order({OrderAction::withdraw, {admission::invitation_id(secret->ticket.key)}});
+        if (secret) return admission::invitation_id(secret->ticket.key);
         return fail(ExitCode::usage,
                     "this invitation has only the overlay's key, and admits nobody",
                     "it is useless while admission is enforced, and after: grapevine keys rotate");
@@ -222,12 +274,12 @@ void add_admission(Commands& commands) {
   grapevine evict web-7
 
 The host leaves all lists and reads nothing more. Its invitation is withdrawn.
-This needs `grapevine admission enforce`, and cannot be undone. The command waits until the readers
-of services have dropped it. If one cannot confirm that, it is named, and the exit code is 5.)");
-    Commands family = commands.add<ShowCommand>(
+This needs `grapevine admission enforce`, and cannot be undone. The command waits until the living
+members hold the ruling, and the readers of services have dropped the host. If one cannot confirm
+that, it is named, and the exit code is 5.)");
+    Commands family = commands.add<ShowAdmission>(
         "admission", "Show or decide which hosts belong to the overlay.", R"(Examples:
-  grapevine admission)",
-        "/admission", admission_page);
+  grapevine admission                              who can return, and the open invitations)");
     family.add<AdmissionSwitch>("report", "Refuse nothing, and report what would be refused.",
                                 R"(Examples:
   grapevine admission report)",
@@ -244,8 +296,11 @@ of services have dropped it. If one cannot confirm that, it is named, and the ex
   grapevine admission role web --service web --service 'web-*'
   grapevine admission role laptop                  it publishes no service)");
     family.add<AdmissionWithdraw>(
-        "withdraw", "End an invitation. The hosts that have used it stay.", R"(Examples:
-  grapevine admission withdraw "$ID")");
+        "withdraw", "End invitations. Their hosts stay, unless they are gone.", R"(Examples:
+  grapevine admission withdraw "$ID"
+  grapevine admission withdraw --all               also shuts out hosts that 0.4.0 has forgotten
+
+A host is gone if it does not run, and is ephemeral or was retired.)");
 }
 
 }  // namespace grapevine::cli

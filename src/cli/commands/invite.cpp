@@ -87,6 +87,11 @@ private:
         const auto secret = issue_ticket(GV_TRY(attempt(daemon::signer_of(key.secret))),
                                          invitation.overlay, terms, seed);
         invitation.ticket = to_text(secret);
+        // Daemons before 0.5.0 have no register.
+        const auto entered = remote.send("POST", "/admission/invitations",
+                                         json::object{{"ticket", to_text(secret.ticket)}});
+        if (!entered && entered.error().code != ExitCode::not_found)
+            return std::unexpected(entered.error());
         const std::string id = admission::invitation_id(secret.ticket.key);
         if (!*is_json) {
             console.err << fmt::format(

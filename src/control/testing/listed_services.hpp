@@ -49,6 +49,8 @@ public:
         }
     }
 
+    OwnRole role;
+    OwnRole own_role() const override { return role; }
     bool is_settled() const override { return has_settled; }
     bool is_partial() const override { return false; }
     bool is_probing(const std::string&) const override { return false; }
@@ -124,10 +126,14 @@ public:
         return {.tally = {.name = name}};
     }
     HistoryView history(const HistoryQuestion&) const override { return {}; }
-    Outcome<std::vector<std::string>> dismiss(const std::string& id) override {
+    Outcome<std::vector<std::string>> dismiss(const std::string& id, const Remit& remit) override {
+        GV_TRY_VOID(id.starts_with("crashed:") ? remit.permit_service(id.substr(id.find(':') + 1))
+                                               : remit.permit_group());
         return std::vector{id};
     }
     void retire(const RetireRequest& request, Reply<RetiredView> reply) override {
+        if (const auto permitted = request.remit.permit_group(); !permitted)
+            return reply(std::unexpected(permitted.error()));
         reply(RetiredView{request.patterns});
     }
     void when_stored(std::function<void()> then) override { then(); }

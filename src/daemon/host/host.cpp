@@ -447,19 +447,29 @@ void Host::extend(const Invitation& invitation, Shown reply) {
         return secret ? secret->ticket.issued_ms : -1;
     };
     const HostedOverlay* const entry = overlays_.get(invitation.overlay);
-    if (entry != nullptr &&
-        issued_ms(invitation.ticket) > issued_ms(entry->spec.ticket.value_or(""))) {
-        return take_ticket(invitation,
-                           [this, invitation, reply](const Outcome<control::OverlayView>& taken) {
-                               if (!taken) return reply(taken);
-                               extend(invitation, reply);
-                           });
-    }
-    add_seeds(
-        invitation.overlay, invitation.seeds,
-        [this, name = invitation.overlay, reply = std::move(reply)](const Outcome<void>& added) {
-            if (!added) return reply(std::unexpected(added.error()));
-            show_overlay(name, reply);
+    const std::string held = entry != nullptr ? entry->spec.ticket.value_or("") : "";
+    const auto add = [this, invitation, reply] {
+        add_seeds(invitation.overlay, invitation.seeds,
+                  [this, name = invitation.overlay, reply](const Outcome<void>& added) {
+                      if (!added) return reply(std::unexpected(added.error()));
+                      show_overlay(name, reply);
+                  });
+    };
+    const auto take = [this, invitation, reply, add] {
+        take_ticket(invitation, [reply, add](const Outcome<control::OverlayView>& taken) {
+            if (!taken) return reply(taken);
+            add();
+        });
+    };
+    if (entry == nullptr || invitation.ticket.empty() || invitation.ticket == held) return add();
+    if (issued_ms(invitation.ticket) > issued_ms(held)) return take();
+    // An older invitation can name former operators, so only a host that is refused takes it.
+    on(
+        invitation.overlay,
+        [](const control::OverlayAdmin& admin) { return !admin.admission().refusal.empty(); },
+        [add, take](const Outcome<bool>& is_refused) {
+            if (is_refused.value_or(false)) return take();
+            add();
         });
 }
 

@@ -6,6 +6,7 @@
 
 #include "api/limits.hpp"
 #include "daemon/host/host.hpp"
+#include "daemon/host/lockout.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/gossiperl_settings.hpp"
 #include "daemon/settings/overlay_change.hpp"
@@ -273,8 +274,14 @@ void Host::change_overlay(control::OverlaySpec spec, Shown reply) {
 void Host::change(const std::string& name, const control::OverlaySpec& next, Shown reply,
                   const Closed& closed) {
     HostedOverlay& entry = overlays_.at(name);
-    const control::OverlaySpec before = std::exchange(entry.spec, completed(next, config_.name));
-    const control::OverlaySpec after = entry.spec;
+    const control::OverlaySpec after = completed(next, config_.name);
+    if (after.operators != entry.spec.operators || after.member_name != entry.spec.member_name) {
+        if (const auto admitted = check_stays_admitted(store_, after); !admitted) {
+            closed([] {});
+            return reply(std::unexpected(admitted.error()));
+        }
+    }
+    const control::OverlaySpec before = std::exchange(entry.spec, after);
     const auto put_back = [this, name, before, reply](const Refusal& refusal) {
         overlays_.at(name).spec = before;
         reply(std::unexpected(refusal));

@@ -7,7 +7,6 @@
 #include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/pump/event_ids.hpp"
 #include "daemon/pump/views.hpp"
-#include "overlay/admission/reports.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/log.hpp"
@@ -33,7 +32,7 @@ EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& 
                   [this](Instant now) { return pressure_of(overlay_, now); }}) {}
 
 Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wanted) {
-    GV_TRY_VOID(overlay::check_not_evicted(overlay_));
+    GV_TRY_VOID(overlay_.gates().check_may_change());
     protocol::PublishOptions options;
     options.is_traced = wanted.is_traced;
     for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));

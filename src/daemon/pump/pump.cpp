@@ -158,6 +158,7 @@ void Pump::on_timer() {
 }
 
 Outcome<control::KeyValue> Pump::set_record(const std::string& key, const std::string& value) {
+    GV_TRY_VOID(overlay_->gates().check_may_change());
     const Instant now = loop_.now();
     const auto version = overlay_->node(now)->set_record(now, key, value);
     parts_->context.drain_change();
@@ -166,6 +167,7 @@ Outcome<control::KeyValue> Pump::set_record(const std::string& key, const std::s
 }
 
 Outcome<void> Pump::erase_record(const std::string& key) {
+    GV_TRY_VOID(overlay_->gates().check_may_change());
     const Instant now = loop_.now();
     const auto version = overlay_->node(now)->erase_record(now, key);
     parts_->context.drain_change();

@@ -25,7 +25,7 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
     std::vector<control::Condition> found;
     const auto unadopted =
         std::ranges::count_if(decisions_of(overlay), &control::DecisionView::needs_adoption) +
-        static_cast<std::ptrdiff_t>(unadopted_count(overlay.ledger()));
+        static_cast<std::ptrdiff_t>(unadopted_count(overlay));
     if (unadopted > 0) {
         found.push_back({control::ConditionKind::decisions_unadopted,
                          {name},
@@ -58,7 +58,7 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
 std::optional<control::Condition> refusal_condition(Instant now, const Overlay& overlay) {
     const wire::Notice* const refused = overlay.node().notices().refused(now);
     const auto author =
-        refused != nullptr ? refused->author : overlay.exchange().refused_author(now);
+        refused != nullptr ? refused->author : overlay.gates().exchange().refused_author(now);
     if (!author) return std::nullopt;
     const std::string& name = overlay.settings().name;
     return control::Condition{

@@ -155,7 +155,7 @@ Outcome<std::vector<wire::Notice>> Overlay::sign_stages(RingPlan plan,
 
 Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
     const bool is_new = rotation_.is_over();
-    if (is_new) GV_TRY_VOID(check_all_know_evictions(now, order.without));
+    if (is_new) GV_TRY_VOID(gates_.check_all_know_evictions(now, order.without));
     const RingPlan plan = GV_TRY(rotation_.begin(order.key, order.fresh));
     const crypto::Signer& author = order.signer != nullptr ? *order.signer : identity_;
     auto notices = GV_TRY(sign_stages(is_new ? plan : next_plan(plan), author));

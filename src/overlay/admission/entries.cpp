@@ -6,6 +6,7 @@
 
 #include "base/mutant.hpp"
 #include "crypto/signed_bytes.hpp"
+#include "service/expectations.hpp"
 
 namespace grapevine::overlay {
 namespace {
@@ -64,6 +65,21 @@ bool is_awaited_since(const protocol::Node& node, Instant now, MemberId host,
             const auto statuses = service::decode_statuses(as_bytes(entry.value));
             return statuses && (statuses->has_left || statuses->is_ephemeral);
         });
+}
+
+std::optional<bool> is_dispensable(const protocol::Node& node, Instant now, MemberId host) {
+    const auto value_of = [&](service::EntryKind kind) {
+        auto entry = node.state().find(node.moment(now), service::key_of({host, kind}));
+        return entry ? std::move(entry->value) : std::string();
+    };
+    const auto statuses =
+        service::decode_statuses(as_bytes(value_of(service::EntryKind::statuses)));
+    if (statuses && statuses->is_ephemeral) return true;
+    const protocol::Member* const member = node.membership().find(host);
+    if (member != nullptr && member->is_present()) return false;
+    const auto retirement =
+        service::decode_retirement(as_bytes(value_of(service::EntryKind::retirement)));
+    return retirement && !retirement->is_automatic ? std::optional(true) : std::nullopt;
 }
 
 void erase_entries_of(protocol::Node& node, Instant now, MemberId host) {

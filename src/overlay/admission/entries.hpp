@@ -18,6 +18,9 @@ namespace grapevine::overlay {
 /// Whether the host has written nothing after `unix_ms`, and is not known to be gone for good.
 [[nodiscard]] bool is_awaited_since(const protocol::Node& node, Instant now, MemberId host,
                                     std::int64_t unix_ms);
+/// See admission::Enrolment. Nothing if the host is away, and its entries do not say so.
+[[nodiscard]] std::optional<bool> is_dispensable(const protocol::Node& node, Instant now,
+                                                 MemberId host);
 /// One input to the node.
 void erase_entries_of(protocol::Node& node, Instant now, MemberId host);
 

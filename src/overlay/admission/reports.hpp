@@ -10,18 +10,15 @@
 // What users see of the admission in an overlay.
 namespace grapevine::overlay {
 
-/// These two visit all members and instances.
+/// These three visit all hosts of the register, and all instances.
 [[nodiscard]] control::AdmissionView admission_of(const Overlay& overlay, Instant now);
 [[nodiscard]] Outcome<admission::Draft> draft_rulings(const Overlay& overlay, Instant now,
                                                       const control::AdmissionOrder& order);
+[[nodiscard]] control::EvictionHolders eviction_holders(const Overlay& overlay, Instant now);
 
-/// Refuses on an evicted host, whose changes would be acknowledged and reach nobody.
-[[nodiscard]] Outcome<void> check_not_evicted(const Overlay& overlay);
-/// Why this host is shut out; nothing if it is not.
-[[nodiscard]] std::optional<admission::Reason> own_refusal(const Overlay& overlay);
 [[nodiscard]] std::vector<control::Condition> admission_conditions(const Overlay& overlay,
                                                                    Instant now);
 /// The rulings, and the passes that hosts depend on, whose author is no operator any more.
-[[nodiscard]] std::size_t unadopted_count(const admission::Ledger& ledger);
+[[nodiscard]] std::size_t unadopted_count(const Overlay& overlay);
 
 }  // namespace grapevine::overlay

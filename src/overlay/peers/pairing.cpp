@@ -32,17 +32,14 @@ std::optional<Incarnation> removal_in(const wire::Packet& packet, MemberId sende
 const wire::MemberRecord* Overlay::record_of_life(MemberId member, Boot boot) {
     const protocol::Member* const known = node_.membership().find(member);
     if (known != nullptr && known->record->boot == boot) return known->record.get();
-    const wire::SharedRecord* const introduced = introduced_.find(life_of(member, boot));
-    const bool is_valid =
-        introduced != nullptr && (*introduced)->member == member && ledger_.lets_in(**introduced);
-    return is_valid ? introduced->get() : nullptr;
+    return gates_.introduced(member, boot);
 }
 
 /// The key that we share with this life of a member. Null if one of us announces no boot key, if we
 /// hold no record of that life, if it is not admitted, or if too many keys were agreed on a moment
 /// ago.
 PairKey* Overlay::pair_with(Instant now, MemberId member, Boot boot) {
-    if (!ledger_.lets_in(member)) return nullptr;
+    if (!ledger().lets_in(member)) return nullptr;
     if (PairKey* pair = pairs_.find(member, boot)) return pair;
     const wire::MemberRecord* const record = record_of_life(member, boot);
     if (pairs_.own() == nullptr || record == nullptr) return nullptr;
@@ -102,8 +99,8 @@ Overlay::Speaker Overlay::speaker_of(Instant now, ByteView datagram,
     if (header.kind == native::DatagramKind::paired) return Speaker::itself;
     const protocol::Member* known = node_.membership().find(header.sender);
     if (pairs_.own() == nullptr || known == nullptr || !native::boot_key_of(*known->record)) {
-        return ledger_.is_enforced() && is_tagged(now, datagram, header) ? Speaker::itself
-                                                                         : Speaker::unknown;
+        return ledger().is_enforced() && is_tagged(now, datagram, header) ? Speaker::itself
+                                                                          : Speaker::unknown;
     }
     if (is_tagged(now, datagram, header)) return Speaker::itself;
     const bool is_pairing = session != nullptr && now < session->pairing_until;

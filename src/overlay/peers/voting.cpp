@@ -75,7 +75,7 @@ const wire::MemberRecord* Overlay::voter_of(const wire::Packet& packet, MemberId
         for (const wire::RumorItem& item : push->items) {
             const auto* record = std::get_if<wire::SharedRecord>(&item);
             if (record == nullptr || (*record)->member != voter) continue;
-            if (ledger_.lets_in(**record) || GV_MUTANT(count_any_voter)) return record->get();
+            if (ledger().lets_in(**record) || GV_MUTANT(count_any_voter)) return record->get();
         }
     }
     return nullptr;

@@ -15,6 +15,9 @@ constexpr std::uint32_t kLeap = 1024;
 /// A judge that yields ends at once, so it cannot repeat a verdict that is lost.
 constexpr int kVerdictCopies = 3;
 
+/// Added to the age of an original. It exceeds every true age, so each release judges alike.
+constexpr std::uint64_t kOriginalLeadMs = std::uint64_t{1} << 48U;
+
 Incarnation raised_by(Incarnation incarnation, std::uint64_t count) {
     return Incarnation(static_cast<std::uint32_t>(
         std::min<std::uint64_t>(incarnation.value() + count, UINT32_MAX - 1)));
@@ -44,7 +47,8 @@ Twins::Life& Twins::life_of(Instant now, Boot boot) {
 
 std::uint64_t Twins::age_ms(Instant now) const {
     return static_cast<std::uint64_t>((now - std::min(started_, now)) /
-                                      std::chrono::milliseconds(1));
+                                      std::chrono::milliseconds(1)) +
+           (is_original_ ? kOriginalLeadMs : 0);
 }
 
 void Twins::note_old_disk(Instant now) {
@@ -72,7 +76,8 @@ void Twins::contest(Instant now, Life& life, Incarnation theirs) {
     if (++life.refutations < 2) return;
     contested_by_ = {now, to_string(life.addresses.front())};
     if (life.leap && theirs > *life.leap) {
-        if (++life.leaps_refuted == leaps_to_yield(life.first_heard - started_)) {
+        if (++life.leaps_refuted >= leaps_to_yield(life.first_heard - started_) +
+                                        (is_original_ ? kLeapsOfEstablished : 0)) {
             yielded_to_ = contested_by_;
             return;
         }

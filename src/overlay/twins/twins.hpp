@@ -19,7 +19,7 @@
 namespace grapevine::overlay {
 
 /// Finds *twins*: other daemons that run with our identity, from a copy of the same state folder.
-/// Of two twins, the one that started later yields.
+/// Of two twins, the one that started later yields, unless only that one is `set_original`.
 ///
 /// A record or a hello of our identity with another boot proves nothing: it may be of an earlier
 /// life, late or replayed. There are two proofs that the other life goes on:
@@ -73,6 +73,8 @@ public:
     /// Its signature has been checked.
     void hear_greeting(Instant now, const wire::MemberRecord& own, const Endpoint& from, Boot boot,
                        const wire::native::Greeting& greeting);
+    /// There is a sign that we are no copy: see `Home`.
+    void set_original(bool is_original) { is_original_ = is_original; }
     /// Other members hold more of our past than our disk does.
     void note_old_disk(Instant now);
     /// A life of this member has come back after a later one.
@@ -113,6 +115,7 @@ private:
               Verdict verdict, Incarnation theirs);
     [[nodiscard]] std::uint64_t age_ms(Instant now) const;
 
+    bool is_original_ = false;
     Boot boot_;
     Incarnation born_as_;
     Random random_;

@@ -1,6 +1,8 @@
 #include <gtest/gtest.h>
 
+#include "overlay/admission/reports.hpp"
 #include "sim/testing.hpp"
+#include "sim/testing/admission_months.hpp"
 #include "sim/testing/admission_world.hpp"
 #include "support/seeds.hpp"
 
@@ -20,6 +22,42 @@ TEST(Admission, holds_in_each_scenario) {
 
 TEST(Admission, all_agree_on_who_belongs_after_random_faults) {
     for_each_seed(12, [](std::uint64_t seed) { EXPECT_EQ(admission_chaos(seed), ""); });
+}
+
+TEST(Admission, whoever_can_return_can_be_evicted_for_months) {
+    for_each_seed(4, [](std::uint64_t seed) { EXPECT_EQ(admission_months(seed), ""); });
+}
+
+TEST(Admission, an_invitation_without_a_sponsor_is_reported_once) {
+    for_each_seed(1, [](std::uint64_t seed) {
+        AdmissionWorld group(seed);
+        group.found();
+        group.enforce();
+        group.run(1s);
+        const auto count = [&](control::ConditionKind kind) {
+            std::ptrdiff_t found = 0;
+            for (const HostIndex host : {0U, 1U, 2U})
+                found += std::ranges::count(overlay::admission_conditions(group.world.overlay(host),
+                                                                          group.world.clock(host)),
+                                            kind, &control::Condition::kind);
+            return found;
+        };
+        group.machines[4].ticket = invite(group.world, {3}, group.chief, {.uses = 2});
+        group.run(1s);
+        group.kill(3, Crash::disk_lost);
+        group.run(9min);
+        EXPECT_EQ(count(control::ConditionKind::invitation_unsponsored), 0);
+        group.start(4);
+        group.run(70s);
+        EXPECT_EQ(count(control::ConditionKind::invitation_unsponsored), 1);
+        EXPECT_GE(count(control::ConditionKind::host_refused), 1);
+        group.kill(4, Crash::power);
+        group.order(0, {Action::withdraw,
+                        {admission::short_invitation_id(group.machines[4].ticket->ticket.key)}});
+        group.run(61s);
+        EXPECT_EQ(count(control::ConditionKind::invitation_unsponsored), 0);
+        EXPECT_EQ(count(control::ConditionKind::host_refused), 0);
+    });
 }
 
 TEST(Admission, a_host_that_was_away_follows_the_mode) {
@@ -65,7 +103,7 @@ TEST(Admission, a_copy_of_a_host_is_refused_and_the_original_stays) {
         world.kill(4, Crash::process);
         world.start(4, World::Identity::fresh);
         world.run_for(15s);
-        EXPECT_EQ(world.overlay(4).introductions().refusal(), admission::Reason::unknown);
+        EXPECT_EQ(world.overlay(4).gates().introductions().refusal(), admission::Reason::unknown);
         for (HostIndex host = 0; host < 4; ++host)
             EXPECT_EQ(world.membership(host).alive_count(), 4U);
     });
@@ -73,7 +111,7 @@ TEST(Admission, a_copy_of_a_host_is_refused_and_the_original_stays) {
 
 TEST(Admission, a_fleet_joins_with_one_invitation_and_adds_no_rulings) {
     constexpr HostIndex kFleet = 60;
-    for_each_seed(1, [](std::uint64_t seed) {
+    for_each_seed(2, [](std::uint64_t seed) {
         const auto chief = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
         std::optional<admission::SecretTicket> ticket;
         WorldConfig config = world_config(kFleet, protocol::Profile::lan, seed);

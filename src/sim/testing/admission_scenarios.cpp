@@ -6,6 +6,7 @@
 #include "overlay/admission/reports.hpp"
 #include "overlay/peers/insider_testing.hpp"
 #include "overlay/services.hpp"
+#include "sim/testing.hpp"
 #include "sim/testing/admission_world.hpp"
 
 namespace grapevine::sim {
@@ -31,7 +32,7 @@ struct Grown : AdmissionWorld {
     }
     void expect_refused(HostIndex host, Reason reason) {
         run(5s);
-        const auto given = overlay::own_refusal(world.overlay(host));
+        const auto given = world.overlay(host).gates().own_refusal();
         expect(given == reason,
                fmt::format("m{} says: {}", host, given ? explain(*given).text : "nothing"));
     }
@@ -175,14 +176,14 @@ std::string new_operator(std::uint64_t seed) {
     for (const HostIndex host : group.all) group.restart(host, Crash::process);
     group.expect_group(rest);
     group.run(10s);
-    group.expect(overlay::unadopted_count(group.world.overlay(4).ledger()) > 0,
+    group.expect(overlay::unadopted_count(group.world.overlay(4)) > 0,
                  "nothing asks for an adoption");
     group.order(1, {Action::adopt});
     group.expect_no_gap(rest, 2s);
     group.machines[6].ticket = invite(group.world, {1}, group.chief);
     group.start(6);
     group.expect_group({0, 1, 2, 4, 5, 6}, 10s);
-    group.expect(overlay::unadopted_count(group.world.overlay(4).ledger()) == 0,
+    group.expect(overlay::unadopted_count(group.world.overlay(4)) == 0,
                  "the adoption is not complete");
     return group.finding;
 }
@@ -222,7 +223,7 @@ std::string new_name(std::uint64_t seed) {
     const MemberId renamed = group.world.member_of(5);
     group.run(10s);
     const auto told = std::ranges::find_if(group.all, [&](HostIndex host) {
-        return group.world.overlay(host).introductions().knocking().contains(renamed);
+        return group.world.overlay(host).gates().introductions().knocking().contains(renamed);
     });
     if (told == group.all.end()) return "no member lists the new name";
     group.order(*told, {Action::admit, {control::id_text(renamed)}});
@@ -230,6 +231,171 @@ std::string new_name(std::uint64_t seed) {
     const std::string wrong = group.why_not(group.all, {0, 1, 2, 3, 4, 8});
     group.expect(wrong.empty(), wrong);
     return group.finding;
+}
+
+/// A member that has never met m5 evicts it.
+std::string long_absence(std::uint64_t seed) {
+    Grown group(seed);
+    World& world = group.world;
+    const MemberId stolen = world.member_of(5);
+    group.machines[5].daemon->services().erase("web", {}, [](const auto&) {});
+    group.run(2s);
+    group.kill(5, Crash::power);
+    group.run(10s);
+    control::RetireRequest retirement{{"m5"}};
+    group.machines[0].daemon->services().status().retire(retirement, [](const auto&) {});
+    for (int hours = 0; hours < 60; hours += 4) {
+        world.skip(4h);
+        group.run(2s);
+    }
+    group.machines[6].ticket = invite(world, {0}, group.chief);
+    group.start(6);
+    group.expect_group({0, 1, 2, 3, 4, 6});
+    group.run(3s);
+    group.order(6, {Action::evict, {"m5"}});
+    group.run(1s);
+    const auto holders = overlay::eviction_holders(world.overlay(6), world.clock(6));
+    group.expect(holders.count == 6 && holders.pending.empty(), "members have not confirmed");
+    group.start(5);
+    group.expect_refused(5, Reason::evicted);
+    group.expect(world.member_of(5) == stolen, "it is another host");
+    return group.finding;
+}
+
+/// m6 and m7 join behind a partition, with an invitation that is withdrawn on the other side.
+std::string refused_together(std::uint64_t seed) {
+    Grown group(seed);
+    const auto ticket = invite(group.world, {1}, group.chief, {.role = "web", .uses = 2});
+    group.world.partition({0, 4, 5});
+    group.order(0, {Action::withdraw, {admission::invitation_id(ticket.ticket.key)}});
+    // A ruling that m6 and m7 never get, so that the withdrawal does not act there.
+    group.order(0, {Action::admit, {"m4"}});
+    group.order(0, {Action::withdraw, {admission::invitation_id(ticket.ticket.key)}});
+    for (const HostIndex host : Hosts{6, 7}) {
+        group.machines[host].ticket = ticket;
+        group.start(host);
+    }
+    group.run(5s);
+    group.world.heal();
+    group.expect_group(group.all);
+    for (const HostIndex host : Hosts{6, 7}) {
+        group.expect_refused(host, Reason::voided);
+        group.expect(!group.world.overlay(host).gates().check_may_change(), "it accepts writes");
+    }
+    const auto told = std::ranges::find_if(group.all, [&](HostIndex host) {
+        return group.world.overlay(host).gates().introductions().knocking().contains(
+            group.world.member_of(6));
+    });
+    if (told == group.all.end()) return "no member lists m6";
+    group.order(*told, {Action::admit, {control::id_text(group.world.member_of(6))}});
+    group.expect_group({0, 1, 2, 3, 4, 5, 6});
+    const auto* const role = group.world.overlay(0).ledger().role_of(group.world.member_of(6));
+    group.expect(role != nullptr && role->name == "web", "it has not the role of its invitation");
+    return group.finding;
+}
+
+/// The rulings of m3 reach the number that the withdrawal waits for, and do not keep m4 and m5.
+std::string rulings_on_both_sides(std::uint64_t seed) {
+    Grown group(seed);
+    group.world.partition({3});
+    group.order(
+        1, {Action::withdraw, {admission::invitation_id(group.machines[4].ticket->ticket.key)}});
+    for (const char* const role : {"a", "b"}) group.order(3, {Action::role, {}, {role}});
+    group.run(200ms);
+    group.world.heal();
+    for (int step = 0; step < 3000; ++step) {
+        group.world.run_for(1ms);
+        for (const HostIndex host : Hosts{4, 5})
+            group.expect(group.world.membership(3).find(group.world.member_of(host)) != nullptr,
+                         "a host that stays is put out");
+    }
+    group.expect_group(group.all);
+    return group.finding;
+}
+
+/// m6 has a pass that no member holds, as after an absence under 0.4.0.
+std::string forgotten_pass(std::uint64_t seed) {
+    Grown group(seed);
+    World& world = group.world;
+    group.machines[6].ticket = invite(world, {0}, group.chief);
+    for (const HostIndex host : group.all) world.snapshot(host);
+    group.start(6);
+    group.expect_group({0, 1, 2, 3, 4, 5, 6});
+    for (HostIndex host = 0; host <= 6; ++host) group.kill(host, Crash::process);
+    for (const HostIndex host : group.all) {
+        world.restore(host);
+        group.start(host);
+    }
+    group.expect_group(group.all);
+    group.order(1, {Action::withdraw, {"*"}});
+    group.expect_no_gap(group.all, 3s);
+    group.start(6);
+    group.expect_refused(6, Reason::voided);
+    group.machines[7].ticket = invite(world, {1}, group.chief);
+    group.start(7);
+    group.expect_group({0, 1, 2, 3, 4, 5, 7});
+    return group.finding;
+}
+
+std::string lost_operators(std::uint64_t seed) {
+    Grown group(seed);
+    for (const HostIndex host : Hosts{0, 1, 2, 3}) {
+        group.machines[host].operators.emplace();
+        group.restart(host, Crash::process);
+    }
+    group.expect_group(group.all);
+    group.order(0, {Action::evict, {"m5"}});
+    group.expect_group({0, 1, 2, 3, 4}, 2s);
+    const auto conditions =
+        overlay::admission_conditions(group.world.overlay(2), group.world.clock(2));
+    group.expect(std::ranges::count(conditions, control::ConditionKind::operators_missing,
+                                    &control::Condition::kind) == 1,
+                 "nothing asks for the line");
+    return group.finding;
+}
+
+/// The copy of host 2 starts first.
+std::string image(std::uint64_t seed) {
+    WorldConfig config = world_config(4, protocol::Profile::lan, seed);
+    const auto chief = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
+    config.operators = {chief.public_key()};
+    config.names = [](HostIndex host) { return std::to_string(std::min<HostIndex>(host, 2)); };
+    config.is_checked = false;  // The checkers assume one host for each identity.
+    World world(config);
+    for (HostIndex host = 0; host < 3; ++host) world.start(host);
+    world.run_for(5s);
+    if (!rule(world, 0, chief, {Action::admit, {"*"}}) || !rule(world, 0, chief, {Action::enforce}))
+        return "admission is not enforced";
+    world.run_for(5s);
+    world.kill(2, Crash::process);
+    world.disk(3).restore(world.disk(2).snapshot());
+    world.start(3);
+    world.run_for(2min);
+    world.start(2);
+    world.run_for(10s);
+    const bool is_right =
+        world.overlay(3).twins().yielded_to() && !world.overlay(2).twins().yielded_to();
+    return is_right ? "" : "the copy keeps the identity";
+}
+
+/// The copy of host 2 has another name, with which the members refuse it.
+std::string renamed_image(std::uint64_t seed) {
+    WorldConfig config = world_config(4, protocol::Profile::lan, seed);
+    const auto chief = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
+    config.operators = {chief.public_key()};
+    config.is_checked = false;  // The checkers assume one host for each identity.
+    World world(config);
+    for (HostIndex host = 0; host < 3; ++host) world.start(host);
+    world.run_for(5s);
+    if (!rule(world, 0, chief, {Action::admit, {"*"}}) || !rule(world, 0, chief, {Action::enforce}))
+        return "admission is not enforced";
+    world.run_for(5s);
+    world.disk(3).restore(world.disk(2).snapshot());
+    world.start(3);
+    world.run_for(10s);
+    const bool is_right =
+        world.overlay(3).twins().yielded_to() && !world.overlay(2).twins().yielded_to();
+    return is_right ? "" : "the copy keeps the identity";
 }
 
 /// A packet brings the vote of an evicted host together with its record.
@@ -247,7 +413,10 @@ std::string vote_with_record(std::uint64_t /*seed*/) {
     const wire::SharedRecord accused = record_of(2);
     const admission::Ruling eviction{.kind = admission::Ruling::Kind::evicted,
                                      .key = voter->public_key};
-    net.at(1).take_rulings(net.now(), {signed_by(chief, "web", eviction)}).value();
+    net.at(1)
+        .gates(net.now())
+        ->take_rulings(net.now(), {signed_by(chief, "web", eviction)})
+        .value();
     net.run_for(0s);
     wire::Vote vote{voter->member};
     vote.signature = net.at(3).signer().sign(
@@ -267,7 +436,10 @@ std::string data_of_a_stranger(std::uint64_t /*seed*/) {
     Wire net;
     net.operators = {chief.public_key()};
     const admission::Ruling enforce{.mode = admission::Mode::enforce};
-    net.add(1, {}).take_rulings(net.now(), {signed_by(chief, "web", enforce)}).value();
+    net.add(1, {})
+        .gates(net.now())
+        ->take_rulings(net.now(), {signed_by(chief, "web", enforce)})
+        .value();
     net.run_for(0s);
     Insider stranger(net, MemberId(9), Boot(9), address_of(9));
     stranger.say(1, 2, wire::native::encode({wire::Ping{}}), stranger.shake_hands(1, 1));
@@ -328,7 +500,7 @@ public:
         std::map<crypto::PublicKey, std::uint32_t> uses;
         for (const HostIndex host : world.members()) {
             const MemberId id = world.member_of(host);
-            const auto refusal = overlay::own_refusal(world.overlay(host));
+            const auto refusal = world.overlay(host).gates().own_refusal();
             expect(ledger.is_evicted(id) == evicted_.contains(id), "an eviction is lost");
             if (const auto ticket = world.overlay(host).ledger().ticket_of(id))
                 expect(++uses[*ticket] <= kUses, "too many uses");
@@ -394,6 +566,13 @@ constexpr std::array kAll{
     ServiceScenario{"new_operator", new_operator},
     ServiceScenario{"away_during_an_eviction", away_during_an_eviction},
     ServiceScenario{"new_name", new_name},
+    ServiceScenario{"long_absence", long_absence, Mutant::forget_passes},
+    ServiceScenario{"refused_together", refused_together},
+    ServiceScenario{"rulings_on_both_sides", rulings_on_both_sides},
+    ServiceScenario{"forgotten_pass", forgotten_pass},
+    ServiceScenario{"lost_operators", lost_operators},
+    ServiceScenario{"image", image, Mutant::copy_keeps_identity},
+    ServiceScenario{"renamed_image", renamed_image},
 };
 
 }  // namespace

@@ -161,7 +161,7 @@ void Pager::clean_up() {
     control::OverlayStatus& status = fleet_.api(fleet_.answering().front())->status();
     const std::vector<control::ProblemView> problems = status.view().problems;
     for (const control::ProblemView& problem : problems) {
-        if (problem.is_dismissable && status.dismiss(problem.id))
+        if (problem.is_dismissable && status.dismiss(problem.id, {}))
             card_.note(problem.id + " is dismissed");
     }
 }

@@ -122,6 +122,7 @@ void Decoded::clear() {
     }
     packet.clear();
     admission.clear();
+    host_register.clear();
 }
 
 Result<Decoded> decode(ByteView bytes, RecordIntern& records) {
@@ -157,6 +158,8 @@ Result<void> decode_into(Decoded& decoded, ByteView bytes,
         if (type >= kSkippable) {
             if (type == to_bits(SectionType::admission))
                 decoded.admission.assign(body.begin(), body.end());
+            if (type == to_bits(SectionType::host_register))
+                decoded.host_register.assign(body.begin(), body.end());
             ++decoded.skipped_count;
             continue;
         }

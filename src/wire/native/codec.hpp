@@ -54,6 +54,7 @@ enum class SectionType : std::uint8_t {
     padding = 0x80,
     admission = 0x82,
     introduction = 0x83,
+    host_register = 0x84,
 };
 
 /// The first byte of a record: its format. The signature covers it, so that nothing else that the
@@ -85,7 +86,8 @@ struct Decoded {
     std::uint32_t skipped_count = 0;  ///< Sections of unknown types that may be skipped.
     std::uint32_t padding_bytes = 0;  ///< Frames of the padding included.
     Spares<std::string, kSectionsMax, 2 * kTopicBytesMax> topics{};
-    Bytes admission{};  ///< The body of the last such section, which counts as skipped.
+    Bytes admission{};      ///< The body of the last such section, which counts as skipped.
+    Bytes host_register{};  ///< The same.
 
     /// Empties the packet, and keeps its memory for the next one.
     void clear();

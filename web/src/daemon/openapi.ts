@@ -1100,6 +1100,23 @@ export interface components {
                 role?: string;
                 invitation?: string;
                 problem?: string;
+                since_ms?: number;
+                is_gone?: boolean;
+            }[];
+            invitations: {
+                id: string;
+                role: string;
+                names: string;
+                expires_ms: number;
+                is_open: boolean;
+                uses_left: number;
+                hosts: number;
+                gone: number;
+                sponsors: {
+                    id: string;
+                    name: string;
+                    is_alive: boolean;
+                }[];
             }[];
         };
         AdmissionOrder: {
@@ -1109,6 +1126,8 @@ export interface components {
             services?: string[];
             keys?: string[];
             force?: boolean;
+            name?: string;
+            dry_run?: boolean;
             operator: string;
         };
         DraftedRulings: {
@@ -1117,10 +1136,25 @@ export interface components {
             evicted: {
                 id: string;
                 services: string[];
+                name: string;
             }[];
+            withdrawal: {
+                invitations: string[];
+                kept: string[];
+                dropped: number;
+            };
         };
         SignedRulings: {
             rulings: string[];
+        };
+        EvictionHolders: {
+            count: number;
+            pending: string[];
+            stopped: string[];
+            unreached: string[];
+        };
+        TicketBody: {
+            ticket: string;
         };
         Config: {
             epoch: number;
@@ -1437,6 +1471,8 @@ export type Admission = components['schemas']['Admission'];
 export type AdmissionOrder = components['schemas']['AdmissionOrder'];
 export type DraftedRulings = components['schemas']['DraftedRulings'];
 export type SignedRulings = components['schemas']['SignedRulings'];
+export type EvictionHolders = components['schemas']['EvictionHolders'];
+export type TicketBody = components['schemas']['TicketBody'];
 export type Config = components['schemas']['Config'];
 export type ConfigOrder = components['schemas']['ConfigOrder'];
 export type Summary = components['schemas']['Summary'];

@@ -233,7 +233,8 @@ control::AdmissionView AdminRequests::admission() const {
 
 Outcome<control::Rulings> AdminRequests::draft_rulings(const control::AdmissionOrder& order) const {
     admission::Draft draft = GV_TRY(overlay::draft_rulings(overlay_, pump_.loop.now(), order));
-    control::Rulings texts{{}, std::move(draft.warnings), std::move(draft.evicted)};
+    control::Rulings texts{
+        {}, std::move(draft.warnings), std::move(draft.evicted), std::move(draft.withdrawal)};
     for (const admission::Ruling& ruling : draft.rulings) texts.rulings.push_back(to_text(ruling));
     return texts;
 }
@@ -243,9 +244,22 @@ Outcome<void> AdminRequests::take_rulings(const control::Rulings& signed_rulings
     rulings.reserve(signed_rulings.rulings.size());
     for (const std::string& text : signed_rulings.rulings)
         rulings.push_back(GV_TRY(admission::parse_ruling(text)));
-    auto taken = overlay_.take_rulings(pump_.loop.now(), rulings);
+    const Instant now = pump_.loop.now();
+    auto taken = overlay_.gates(now)->take_rulings(now, rulings);
     pump_.drain_change();
     return taken;
+}
+
+Outcome<void> AdminRequests::take_invitation(const std::string& ticket) {
+    const admission::Ticket terms = GV_TRY(admission::parse_terms(ticket));
+    const Instant now = pump_.loop.now();
+    auto taken = overlay_.gates(now)->take_invitation(now, terms);
+    pump_.drain_change();
+    return taken;
+}
+
+control::EvictionHolders AdminRequests::eviction_holders() const {
+    return overlay::eviction_holders(overlay_, pump_.loop.now());
 }
 
 void AdminRequests::log_rulings(const overlay::Overlay::Ruled& ruled) const {
@@ -401,6 +415,7 @@ Outcome<control::Decided<control::SummaryView>> AdminRequests::set_checked_summa
 
 Outcome<control::SummaryView> AdminRequests::set_zone_value(
     const std::string& key, const std::optional<std::string>& value) {
+    GV_TRY_VOID(overlay_.gates().check_may_change());
     if (value) {
         GV_TRY_VOID(overlay_.summaries().set_own(key, *value));
     } else {

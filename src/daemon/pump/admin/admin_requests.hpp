@@ -27,6 +27,8 @@ public:
     Outcome<control::Decided<std::vector<control::DecisionView>>> adopt(
         const control::AdoptDecision& wanted) override;
     [[nodiscard]] control::AdmissionView admission() const override;
+    Outcome<void> take_invitation(const std::string& ticket) override;
+    [[nodiscard]] control::EvictionHolders eviction_holders() const override;
     [[nodiscard]] Outcome<control::Rulings> draft_rulings(
         const control::AdmissionOrder& order) const override;
     Outcome<void> take_rulings(const control::Rulings& signed_rulings) override;

@@ -8,7 +8,6 @@
 #include "control/consul/flags.hpp"
 #include "daemon/pump/map/state_load.hpp"
 #include "daemon/pump/views.hpp"
-#include "overlay/admission/reports.hpp"
 #include "overlay/services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -85,7 +84,7 @@ std::invoke_result_t<Write, Instant> MapRequests::write_state(Write write) {
 }
 
 Outcome<control::StateEntryView> MapRequests::put_state(const control::PutState& wanted) {
-    GV_TRY_VOID(check_role(wanted.key));
+    GV_TRY_VOID(overlay_.gates().check_may_change(wanted.key));
     // In one input, so that the value and its flags leave together.
     const auto put = [&](const auto& map, protocol::Moment moment) -> Outcome<void> {
         const Stamp version = GV_TRY(
@@ -125,7 +124,8 @@ void MapRequests::write_in_steps(WriteStep step, LongTasks::Done done) {
 
 void MapRequests::load_state(control::LoadState wanted, control::Reply<void> reply) {
     for (const control::StateEntryView& entry : wanted.entries) {
-        if (const auto permitted = check_role(entry.key); !permitted) return reply(permitted);
+        if (const auto permitted = overlay_.gates().check_may_change(entry.key); !permitted)
+            return reply(permitted);
     }
     auto flags = std::exchange(wanted.flags, {});
     if (wanted.is_dry_run) flags.clear();
@@ -157,7 +157,7 @@ void MapRequests::load_state(control::LoadState wanted, control::Reply<void> rep
 }
 
 Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Stamp> expected) {
-    GV_TRY_VOID(check_role(key));
+    GV_TRY_VOID(overlay_.gates().check_may_change(key));
     const auto held =
         overlay_.node().state().find(overlay_.node().moment(pump_.loop.now()), key, 0);
     const bool is_large = held && held->element_count > kStepCells;
@@ -183,7 +183,7 @@ Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Sta
 
 Outcome<control::StateEntryView> MapRequests::count_state(const std::string& key,
                                                           std::int64_t change) {
-    GV_TRY_VOID(check_role(key));
+    GV_TRY_VOID(overlay_.gates().check_may_change(key));
     return write_state([&](Instant now) -> Outcome<control::StateEntryView> {
         return view_of(GV_TRY(
             overlay_.node(now)->state(now)->count(overlay_.node().moment(now), key, change)));
@@ -192,7 +192,7 @@ Outcome<control::StateEntryView> MapRequests::count_state(const std::string& key
 
 void MapRequests::change_state_set(control::ChangeStateSet wanted,
                                    control::Reply<control::StateEntryView> reply) {
-    if (const auto permitted = check_role(wanted.key); !permitted)
+    if (const auto permitted = overlay_.gates().check_may_change(wanted.key); !permitted)
         return reply(std::unexpected(permitted.error()));
     // All elements are checked before the first step.
     for (auto* elements : {&wanted.added, &wanted.removed}) {
@@ -222,14 +222,6 @@ Outcome<void> MapRequests::write_services(const service::EntryWrites& entries) {
     // After the datagrams, but without a pause: after a crash, our own lists begin with these.
     pump_.writes.write_map();
     return written;
-}
-
-Outcome<void> MapRequests::check_role(const std::string& key) const {
-    GV_TRY_VOID(overlay::check_not_evicted(overlay_));
-    const admission::Ledger& ledger = overlay_.ledger();
-    const control::Role* const role =
-        ledger.is_enforced() ? ledger.role_of(ledger.setup().self) : nullptr;
-    return role != nullptr ? role->check_key(key) : Outcome<void>();
 }
 
 /// While writes to the disk fail, the map is read-only.

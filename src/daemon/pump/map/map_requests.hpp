@@ -55,7 +55,6 @@ private:
     using WriteStep = std::move_only_function<Outcome<Progress>(Instant)>;
 
     Outcome<void> check_store();
-    [[nodiscard]] Outcome<void> check_role(const std::string& key) const;
     /// Changes the shared map, unless writes to the disk are failing.
     template <typename Write>
     std::invoke_result_t<Write, Instant> write_state(Write write);
