@@ -6,8 +6,8 @@ DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan mono lint-libraries
     year mutations determinism)
 NAMED_STEPS=(tsan libraries platforms install upgrades old-programs calls site consul-clients
-    grpc-clients containers pipeline deploys alerts provisioning arm endurance asan-simulated
-    year-admission seeds)
+    grpc-clients containers pipeline deploys setup alerts provisioning arm endurance
+    asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 
@@ -322,6 +322,11 @@ step_deploys() {
     run_logged tests/packaging/run.sh deploys
 }
 
+step_setup() {
+    [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
+    run_logged tests/packaging/run.sh setup
+}
+
 step_provisioning() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
     run_logged tests/packaging/run.sh provisioning
@@ -408,7 +413,7 @@ need_for_steps() {
             upgrades) sections+=(released) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
-            deploys) sections+=(roots install) ;;
+            deploys | setup) sections+=(roots install) ;;
             install) sections+=(site package roots install) ;;
             arm) sections+=(site package roots install arm64 armhf) ;;
         esac

@@ -41,5 +41,5 @@ for unit in $units; do
     fi
 done
 if [ "$1" = configure ] && [ -z "$2" ]; then
-    echo "Next: 'sudo grapevine overlay create NAME', or 'sudo grapevine join INVITATION'."
+    echo "Next: 'sudo grapevine init NAME --dns', or 'sudo grapevine join INVITATION --dns'."
 fi

@@ -3,7 +3,7 @@
 namespace grapevine::admission {
 
 Explanation explain(Reason reason) {
-    constexpr std::string_view kInvite = "join with a new token of 'grapevine invite'";
+    constexpr std::string_view kInvite = "join with a new invitation of 'grapevine invite'";
     switch (reason) {
         case Reason::unknown:
             break;
@@ -53,7 +53,7 @@ Explanation explain(Reason reason) {
                     "withdraw old invitations, which 'grapevine admission' lists"};
     }
     return {"no operator has admitted or invited it",
-            "let an operator run 'grapevine admit' with its id, or join with a new token of "
+            "let an operator run 'grapevine admit' with its id, or join with a new invitation of "
             "'grapevine invite'"};
 }
 

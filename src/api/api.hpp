@@ -64,7 +64,10 @@ struct Options {
         std::vector<std::string> domains;
     };
     std::function<Dns()> dns = [] { return Dns(); };
-    /// The same for xDS.
+    /// Starts or stops the DNS server that needs no configuration, also for later starts.
+    enum class Switch : std::uint8_t { off, on };
+    std::function<Outcome<void>(Switch)> switch_dns = [](Switch) { return Outcome<void>(); };
+    /// The address of xDS.
     std::function<std::string()> xds = [] { return std::string(); };
     AuditLog::Sink audit{};
 };

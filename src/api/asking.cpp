@@ -36,10 +36,9 @@ control::Registrar registrar_of(const Call& call) {
 }
 
 control::Remit remit_of(Service& service, const Call& call) {
-    const control::Registrar by = registrar_of(call);
     // An overlay without services has no admission, or does not run.
     const auto services = service.control().services(call.path_value("overlay"));
-    return {by.is_admin, by.names, services ? (*services)->own_role() : control::OwnRole()};
+    return {registrar_of(call).names, services ? (*services)->own_role() : control::OwnRole()};
 }
 
 std::optional<std::string> reader_of(const Call& call) {

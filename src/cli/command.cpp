@@ -141,6 +141,10 @@ Commands Commands::add_family(const std::string& name, const std::string& help,
     return family;
 }
 
+void Commands::add_alias(const std::string& name) {
+    place_.app.alias(name);
+}
+
 Attempt<json::object> object_of(const Texts& pairs, const std::string& cure) {
     json::object object;
     for (const std::string& pair : pairs) {

@@ -161,6 +161,9 @@ public:
     Commands add_family(const std::string& name, const std::string& help,
                         const std::string& examples = {});
 
+    /// Another word for the command that returned this object.
+    void add_alias(const std::string& name);
+
     /// The help lists the commands that are added from now on under this title.
     void begin_section(std::string title) { section_ = std::move(title); }
 

@@ -57,4 +57,10 @@ std::string usual_operator_file(const std::string& overlay, const Console& conso
     return home / ".config/grapevine/operators" / (percent_encoded(overlay) + ".key");
 }
 
+std::string existing_operator_file(const std::string& overlay, const Console& console) {
+    const std::string usual = usual_operator_file(overlay, console);
+    std::error_code ignored;
+    return fs::exists(usual, ignored) ? usual : "";
+}
+
 }  // namespace grapevine::cli

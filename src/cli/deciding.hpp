@@ -31,5 +31,7 @@ Attempt<json::value> decide(Remote& remote, std::string_view method, std::string
 /// The default file for the operator's key of a new overlay, in the user's home folder. Empty if
 /// there is no such folder.
 std::string usual_operator_file(const std::string& overlay, const Console& console);
+/// The same, but empty if there is no such file.
+std::string existing_operator_file(const std::string& overlay, const Console& console);
 
 }  // namespace grapevine::cli

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace CLI {
@@ -22,7 +23,10 @@ std::string label_of(const CLI::Option& option);
 /// Its description, and how it relates to other flags.
 std::string explanation_of(const CLI::Option& option);
 
+/// `usual` leaves out the rare entries of the three pages that would not fit a screen.
+enum class Entries : std::uint8_t { usual, all };
+
 /// At most 100 columns wide, if the examples of the command are.
-std::string help_of(const CLI::App& app);
+std::string help_of(const CLI::App& app, Entries entries = Entries::usual);
 
 }  // namespace grapevine::cli

@@ -1,7 +1,5 @@
 #include "cli/ruling.hpp"
 
-#include <filesystem>
-
 #include "admission/orders.hpp"
 #include "control/limits.hpp"
 
@@ -10,9 +8,8 @@ namespace grapevine::cli {
 Attempt<daemon::OperatorKey> find_operator_key(Remote& remote, const std::string& file,
                                                const Console& console) {
     if (!file.empty()) return read_operator_file(file);
-    const std::string usual = usual_operator_file(GV_TRY(remote.overlay()), console);
-    if (std::error_code ignored; std::filesystem::exists(usual, ignored))
-        return read_operator_file(usual);
+    const std::string usual = existing_operator_file(GV_TRY(remote.overlay()), console);
+    if (!usual.empty()) return read_operator_file(usual);
     return fail(ExitCode::usage, "with admission, this needs the key of an operator",
                 "give it with --operator-key FILE");
 }

@@ -10,6 +10,7 @@
 #include "cli/command.hpp"
 #include "cli/help.hpp"
 #include "cli/manual.hpp"
+#include "cli/pointers.hpp"
 
 namespace grapevine::cli {
 
@@ -72,12 +73,26 @@ Texts names_of_commands(CLI::App& app) {
 
 Attempt<CLI::App*> find_command(CLI::App& app, const std::string& word) {
     for (CLI::App* command : commands_of(app)) {
-        if (command->get_name() == word) return command;
+        if (command->check_name(word)) return command;
     }
     const Texts names = names_of_commands(app);
     const std::vector<std::string_view> known(names.begin(), names.end());
-    return fail(ExitCode::usage, fmt::format("'{} {}' is not a command", path_of(app), word),
-                nearest_cure(word, known));
+    std::string cure = nearest_cure(word, known);
+    if (app.get_parent() == nullptr && !nearest_name(word, known)) cure = see_help(app);
+    if (const auto pointer = pointer_for_command(word); pointer && app.get_parent() == nullptr)
+        cure = *pointer;
+    return fail(ExitCode::usage, fmt::format("'{} {}' is not a command", path_of(app), word), cure);
+}
+
+/// Consul also takes its long flags with one dash.
+Attempt<void> check_not_of_consul(const CLI::App& app, const std::string& word) {
+    const std::string flag = word.substr(0, word.find('='));
+    if (path_of(app) != "grapevine agent" || app.get_option_no_throw(flag) != nullptr) return {};
+    const std::string message = fmt::format("'{}' has no flag {}", path_of(app), flag);
+    if (const auto pointer = pointer_for_agent_flag(flag))
+        return fail(ExitCode::usage, message, std::string(*pointer));
+    if (flag.starts_with("--") || app.get_option_no_throw('-' + flag) == nullptr) return {};
+    return fail(ExitCode::usage, message, fmt::format("did you mean -{}?", flag));
 }
 
 Attempt<CLI::Option*> find_flag(CLI::App& app, const std::string& flag) {
@@ -96,6 +111,7 @@ Attempt<void> check_names(CLI::App& root, const Texts& arguments) {
     for (std::size_t index = 0; index < arguments.size(); ++index) {
         const std::string& word = arguments[index];
         if (word == "--") return {};
+        if (word.starts_with('-')) GV_TRY_VOID(check_not_of_consul(*app, word));
         if (word.starts_with("--")) {
             const std::size_t equals = word.find('=');
             const CLI::Option* option = GV_TRY(find_flag(*app, word.substr(0, equals)));
@@ -145,6 +161,16 @@ std::string cure_of_missing(const CLI::App& app) {
     return see_help(app);
 }
 
+/// The parser begins a message with the name of the flag, but gives a hidden flag no name.
+std::string with_flag_name(const CLI::App& app, const std::string& message) {
+    if (!message.starts_with(": ")) return message;
+    for (const CLI::Option* option : app.get_options()) {
+        if (option->get_group().empty() && option->count() > 0 && !option->get_lnames().empty())
+            return fmt::format("--{}{}", option->get_lnames().front(), message);
+    }
+    return message.substr(2);
+}
+
 /// In `token --url URL list` the flag belongs to `token`, and `list` would ask another daemon.
 Attempt<void> check_no_early_flags(const CLI::App& app) {
     if (app.get_option_no_throw("--url") == nullptr) return {};
@@ -179,9 +205,11 @@ public:
         root_.require_subcommand(0, 1);
         Commands commands({root_, console}, all_);
         add_all(commands);
-        commands.add_word("help", "Show help for a command, or: exit-codes, environment, manual.",
+        commands.add_word("help",
+                          "Show help for a command, or: all, exit-codes, environment, manual.",
                           R"(Examples:
   grapevine help record set
+  grapevine help all agent                         also the rare flags
   grapevine help exit-codes
   grapevine help manual state | man -l -)");
     }
@@ -207,7 +235,8 @@ public:
             if (limit_flags_to_one_value(selected(root_))) return parse(arguments);
             return fail(ExitCode::usage, error.what(), cure_of_missing(selected(root_)));
         } catch (const CLI::ParseError& error) {
-            return fail(ExitCode::usage, error.what(), see_help(selected(root_)));
+            return fail(ExitCode::usage, with_flag_name(selected(root_), error.what()),
+                        see_help(selected(root_)));
         }
         const auto command = all_.find(&selected(root_));
         if (command == all_.end()) return show(help_of(root_));
@@ -226,14 +255,16 @@ private:
         if (words == Texts{"environment"}) return show(kEnvironment);
         CLI::App* app = &root_;
         const bool is_manual = !words.empty() && words.front() == "manual";
-        for (const std::string& word : std::span(words).subspan(is_manual ? 1 : 0)) {
+        const bool is_all = !words.empty() && words.front() == "all";
+        for (const std::string& word : std::span(words).subspan(is_manual || is_all ? 1 : 0)) {
             if (word == "-h" || word == "--help") {
                 if (app == &root_) app = GV_TRY(find_command(root_, "help"));
                 break;
             }
             app = GV_TRY(find_command(*app, word));
         }
-        return show(is_manual ? manual_of(*app, kManualSections) : help_of(*app));
+        if (is_manual) return show(manual_of(*app, kManualSections));
+        return show(help_of(*app, is_all ? Entries::all : Entries::usual));
     }
 
     Console& console_;

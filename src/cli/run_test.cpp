@@ -31,7 +31,7 @@ TEST(CommandLine, without_words_it_shows_the_help) {
 }
 
 TEST(CommandLine, the_help_groups_the_commands_and_begins_with_services) {
-    const std::string help = grapevine({"--help"}).out;
+    const std::string help = grapevine({"help", "all"}).out;
     EXPECT_EQ(help.find("commands:\n"), help.find("commands:\n  service "));
     EXPECT_NE(help.find("\nDaemon commands:\n  agent "), std::string::npos);
     EXPECT_EQ(help.find("Subcommands:"), std::string::npos);
@@ -86,15 +86,8 @@ INSTANTIATE_TEST_SUITE_P(
                 "error: --members: Value 21 not in range 2 to 20\n  cure: see: grapevine demo "
                 "--help\n"},
         Mistake{{"help", "nothing-like-it"},
-                "error: 'grapevine nothing-like-it' is not a command\n  cure: known are: service, "
-                "containers, dns, xds, render, agent, reload, info, token, overlay, invite, join, "
-                "leave, rejoin, "
-                "members, forget, owners, status, retire, dismiss, history, ui, top, rtt, "
-                "reachability, "
-                "sql, aggregate, estimate, summary, "
-                "publish, subscribe, trace, query, state, record, admit, evict, admission, keys, "
-                "operator, config, wipe, "
-                "demo, lab, sim, version, completion, help\n"},
+                "error: 'grapevine nothing-like-it' is not a command\n  cure: see: grapevine "
+                "--help\n"},
         Mistake{{"members", "--url", "ftp://x"},
                 "error: \"ftp://x\" is not an http or https URL\n  cure: write it like "
                 "http://127.0.0.1:9470/v1\n"},

@@ -95,7 +95,8 @@ constexpr ConditionRule kConditionRules[] = {
      "old keys of the shared map have arrived that may have been deleted",
      "delete each, or write it again to keep it"},
     {ConditionKind::listener_waiting, "listener_waiting", Severity::warning, ConditionScope::daemon,
-     "this host has none of the addresses of `dns.bind`, `consul.bind` or `xds.bind`",
+     "this host has none of the addresses of `dns.bind`, `consul.bind` or `xds.bind`; or another "
+     "program has the port of `grapevine dns enable`",
      "bring the interface up, or correct the setting and restart the daemon"},
     {ConditionKind::map_behind, "map_behind", Severity::error, ConditionScope::overlay,
      "this host has asked for missing services or keys for 10 seconds, and they do not arrive",
@@ -137,7 +138,7 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::overlay_stopped, "overlay_stopped", Severity::error, ConditionScope::overlay,
      "only in the list of problems: this daemon has left the overlay, and knows nothing of"
      " its hosts",
-     "restart the daemon to return, or delete the overlay with `grapevine overlay remove`",
+     "run `grapevine rejoin` to return, or delete the overlay with `grapevine overlay remove`",
      ConditionAudience::this_host},
     {ConditionKind::policy_disputed, "policy_disputed", Severity::warning, ConditionScope::overlay,
      "for 10 minutes an instance of this host has named a policy that another available "
@@ -190,6 +191,10 @@ constexpr ConditionRule kConditionRules[] = {
      "the shared map does not take the services of this host, so others see them as they "
      "were",
      "follow the cure in the text; if the map is full, delete keys"},
+    {ConditionKind::settings_differ, "settings_differ", Severity::warning, ConditionScope::overlay,
+     "for 20 seconds, a setting that must be equal on all members has had another value on this "
+     "host",
+     "compare `grapevine info` on two hosts, and set it for all with `grapevine config propose`"},
     {ConditionKind::state_restored, "state_restored", Severity::warning, ConditionScope::overlay,
      "in the last hour this daemon learned that its state folder is an old copy",
      "set record keys and register services again that came after the copy"},

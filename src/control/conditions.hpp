@@ -58,6 +58,7 @@ enum class ConditionKind : std::uint8_t {
     service_forbidden,
     service_on_loopback,
     services_unpublished,
+    settings_differ,
     state_restored,
     wipe_ahead,
     writes_refused,

@@ -73,6 +73,8 @@ public:
     virtual void remove_overlay(const std::string& overlay, Reply<void> reply) = 0;
     /// Leaves, but keeps the definition: the overlay is silent until it is joined again.
     virtual void leave_overlay(const std::string& overlay, Reply<void> reply) = 0;
+    /// Leaves as a retired host, and stays out when the daemon starts again.
+    virtual void leave_for_good(const std::string& overlay, Reply<void> reply) = 0;
     /// Opens an overlay that was left or has failed. Does nothing to one that runs.
     virtual void rejoin_overlay(const std::string& overlay, Reply<void> reply) = 0;
     /// Contacts these seeds now, and keeps them. Opens an overlay that was left.

@@ -45,9 +45,15 @@ struct WipeView {
 };
 
 /// The numbers are those of notices (FORMAT.md, 7.2).
-enum class DecisionKind : std::uint8_t { rotation = 1, settings = 2, wipe = 3, summary = 4 };
-inline constexpr std::array<std::string_view, 4> kDecisionKindNames = {"rotation", "settings",
-                                                                       "wipe", "summary"};
+enum class DecisionKind : std::uint8_t {
+    rotation = 1,
+    settings = 2,
+    wipe = 3,
+    summary = 4,
+    common = 5
+};
+inline constexpr std::array<std::string_view, 5> kDecisionKindNames = {"rotation", "settings",
+                                                                       "wipe", "summary", "common"};
 inline std::string_view name_of_decision(DecisionKind kind) {
     return kDecisionKindNames.at(static_cast<std::size_t>(kind) - 1);
 }

@@ -31,7 +31,7 @@ const std::array kOverlaySettings = {
         "or a host name. "
         "[::]:9471 accepts IPv6 and IPv4. Port 0 selects a free "
         "port and writes it to STATE/run.json. An overlay that is created at run time without this "
-        "setting gets the first free port from 9471 on.",
+        "setting gets the first free port from 9471 on, and [::] if the host or a seed needs IPv6.",
         {.default_text = "0.0.0.0:9471"}),
     row("overlay.client_key", &Spec::client_key, Type::text, {0, kOldTextBytesMax},
         "The symmetric key of the gossiperl clients that connect to this native overlay over "
@@ -103,15 +103,17 @@ const std::array kOverlaySettings = {
         "`swim`: random probes, with Lifeguard; `heartbeat`: gossiped counters (van Renesse, "
         "Minsky, Hayden 1998); `phi`: how improbable a silence is (Hayashibara et al. 2004). Set "
         "the same on all members.",
-        {.default_words = "rings; with the profile wan: swim"}),
+        {.default_words = "rings; with the profile wan: swim", .is_common = true}),
     row("overlay.ring_pause", &Spec::ring_pause_ms, Type::duration, {0, kHour},
         "Detector rings: how much longer than the profile allows a member may be silent, as on an "
         "overloaded host. Every death is noticed so much later. Set the same on all members.",
-        {.default_words = "0s"}),
+        {.default_words = "0s", .is_common = true}),
     row("overlay.heartbeat_interval", &Spec::heartbeat_interval_ms, Type::duration, {20, 60'000},
         "Detector heartbeat: how often this member sends all counters to another member. Set the "
         "same on all members.",
-        {.default_words = "200ms with the profile fast, 1s with lan, 2s with wan", .rollout = 2}),
+        {.default_words = "200ms with the profile fast, 1s with lan, 2s with wan",
+         .rollout = 2,
+         .is_common = true}),
     row("overlay.heartbeat_fail", &Spec::heartbeat_fail_ms, Type::duration, {0, kHour},
         "Detector heartbeat: a member has failed if its counter has not increased for this time. "
         "0s: computed from the number of members for one error in a million (see the paper): 20 "
@@ -122,7 +124,7 @@ const std::array kOverlaySettings = {
         "Detector heartbeat: members with the same value of this label form a subnet. Members send "
         "counters within their subnet; one of them per interval sends its counters to another "
         "subnet. Set the same on all members.",
-        {.default_words = "none: one level"}),
+        {.default_words = "none: one level", .is_common = true}),
     row("overlay.phi_interval", &Spec::phi_interval_ms, Type::duration, {20, 60'000},
         "Detector phi: how often a member pings each member that it observes.",
         {.default_words = "300ms with the profile fast, 1s with lan, 2s with wan", .rollout = 4}),
@@ -141,11 +143,11 @@ const std::array kOverlaySettings = {
         "Members with the same value of this label form a zone. They gossip and detect failures "
         "within it; the representatives of a zone exchange data with other zones. Set the same on "
         "all members.",
-        {.default_words = "none: one zone"}),
+        {.default_words = "none: one zone", .is_common = true}),
     row("overlay.zone_representatives", &Spec::zone_representatives, Type::integer, {2, 8},
         "Zones: how many members of each zone communicate with other zones. Set the same on all "
         "members.",
-        {.default_words = "3"}),
+        {.default_words = "3", .is_common = true}),
     row("overlay.zone_interval", &Spec::zone_interval_ms, Type::duration, {100, 60'000},
         "Zones: how often each representative contacts each other zone. A zone that is silent for "
         "ten intervals has failed.",
@@ -158,7 +160,7 @@ const std::array kOverlaySettings = {
     row("overlay.summary_path", &Spec::summary_path, Type::text, {},
         "Labels that define zones within zones, from the top, such as \"region/dc\". Members "
         "outside of a zone receive a summary of it. Set the same on all members.",
-        {.default_words = "none: no summaries"}),
+        {.default_words = "none: no summaries", .is_common = true}),
     row("overlay.summary_interval", &Spec::summary_interval_ms, Type::duration, {100, 60'000},
         "Summaries: how often each member exchanges them.", {.default_words = "1s"}),
     row("overlay.dissemination", &Spec::dissemination, kDisseminations,
@@ -166,7 +168,7 @@ const std::array kOverlaySettings = {
         "form themselves (Plumtree); `rumor`: rumor mongering (Demers et al. 1987), about six to "
         "nine copies per member, robust against churn. Set the same on all members for best "
         "results; events arrive with different settings too.",
-        {.default_words = "tree"}),
+        {.default_words = "tree", .is_common = true}),
     row("overlay.rumor_direction", &Spec::rumor_direction, kRumorDirections,
         "Dissemination rumor: members send new events, request them, or both. With pull alone "
         "every member sends a request in every interval.",
@@ -175,7 +177,7 @@ const std::array kOverlaySettings = {
         "Dissemination rumor: on: only contacts that already had the event count as useless; off "
         "(blind): every contact counts. Set the same on all members: a member without replies "
         "continues to send.",
-        {.default_words = "on"}),
+        {.default_words = "on", .is_common = true}),
     row("overlay.rumor_removal", &Spec::rumor_removal, kRumorRemovals,
         "Dissemination rumor: a member stops sending an event after rumor_k useless contacts in a "
         "row (counter), or after each with the probability 1 in rumor_k (coin).",

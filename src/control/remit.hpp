@@ -11,7 +11,6 @@ namespace grapevine::control {
 /// What a request may remove or silence: only what both its token and the role of its host permit.
 /// The default permits everything. Each refusal names the one that forbids it.
 struct Remit {
-    bool is_admin = true;
     std::vector<std::string> services{};  ///< The token's patterns; none: all.
     OwnRole host{};
 

@@ -43,6 +43,8 @@ struct RolloutView {
     bool is_overruled = false;  ///< A concurrent roll-out has replaced this one.
     std::vector<Setting> settings;
     std::vector<Member> members;
+    /// What an operator has decided of the common settings, by name. An empty value: the default.
+    std::vector<std::pair<std::string, std::string>> common{};
 };
 
 struct ProposeRollout {

@@ -62,6 +62,11 @@ void set_value(const Setting& setting, OverlaySpec& spec, SettingValue value) {
                setting.field);
 }
 
+void clear_value(const Setting& setting, OverlaySpec& spec) {
+    std::visit(Overloaded{[](std::monostate) {}, [&](auto field) { (spec.*field).reset(); }},
+               setting.field);
+}
+
 OverlaySpec merged(OverlaySpec base, const OverlaySpec& next) {
     for (const Setting& setting : overlay_settings()) {
         if (auto value = value_of(setting, next)) set_value(setting, base, *std::move(value));

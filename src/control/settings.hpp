@@ -50,6 +50,7 @@ struct Setting {
     Where where = Where::everywhere;
     std::string_view alone = {};  ///< The value of the flag without a value; empty: refused.
     std::uint8_t rollout = 0;     ///< Its number on the wire (FORMAT.md, 7.2); 0: no roll-out.
+    bool is_common = false;  ///< It must be equal on all members, so it belongs to the overlay.
 
     Type type = Type::text;
     /// Of a text its bytes, of a list its entries; `max` 0: another rule limits it.
@@ -98,6 +99,7 @@ std::span<const Setting> overlay_settings();
 /// The value, or nothing if it is not set.
 std::optional<SettingValue> value_of(const Setting& setting, const OverlaySpec& spec);
 void set_value(const Setting& setting, OverlaySpec& spec, SettingValue value);
+void clear_value(const Setting& setting, OverlaySpec& spec);
 
 /// `base` with the settings that `next` has.
 OverlaySpec merged(OverlaySpec base, const OverlaySpec& next);

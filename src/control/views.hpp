@@ -103,6 +103,13 @@ struct SeedReport {
     std::string cure;
 };
 
+/// A setting of an overlay that does not have its default.
+struct SettingView {
+    std::string name;
+    std::string value;   ///< As in the configuration file. Empty if it is a secret.
+    std::string source;  ///< stored, configuration, overlay
+};
+
 struct OverlayView {
     std::string name;
     std::string protocol;  ///< grapevine, gossiperl
@@ -134,6 +141,7 @@ struct OverlayView {
     std::uint32_t local_health = 0;
     std::optional<PressureView> pressure;  ///< Nothing while all members keep up.
     std::vector<std::pair<std::string, std::uint64_t>> counters;  ///< By name, as in /metrics.
+    std::vector<SettingView> settings{};
 };
 
 struct InfoView {

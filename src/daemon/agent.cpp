@@ -22,7 +22,7 @@
 #include "crypto/hash.hpp"
 #include "daemon/awaited_addresses.hpp"
 #include "daemon/consul_listener.hpp"
-#include "daemon/dns_listener.hpp"
+#include "daemon/dns_switch.hpp"
 #include "daemon/gossiperl/name_suffix.hpp"
 #include "daemon/gossiperl/old_rest.hpp"
 #include "daemon/host/definitions.hpp"
@@ -209,9 +209,11 @@ private:
             }
         }
         options.dns = [this] {
-            return dns_ ? api::Options::Dns{to_string(dns_->bound()), dns_->domains()}
-                        : api::Options::Dns();
+            const DnsListener* const dns = dns_.listener();
+            return dns ? api::Options::Dns{to_string(dns->bound()), dns->domains()}
+                       : api::Options::Dns();
         };
+        options.switch_dns = std::bind_front(&Agent::switch_dns, this);
         options.xds = [this] { return xds_ ? to_string(xds_->bound()) : std::string(); };
         api_ = std::make_unique<api::Api>(host_, *tokens_, options);
         adapter_ = std::make_unique<HttpAdapter>(loop_, *api_, page_assets());
@@ -235,22 +237,28 @@ private:
         return open_listeners(share_of(http), share_of(xds));
     }
 
+    Outcome<void> switch_dns(api::Options::Switch wanted) {
+        GV_TRY_VOID(wanted == api::Options::Switch::on ? dns_.switch_on() : dns_.switch_off());
+        return keep_writing_run_file();
+    }
+
     Outcome<void> open_listeners(std::size_t connections, std::size_t xds_connections) {
         if (!config_.consul.bind.empty()) {
             consul_ = GV_TRY(ConsulListener::open(loop_, host_, *tokens_, config_, connections));
         }
-        if (!config_.dns.bind.empty()) dns_ = GV_TRY(DnsListener::open(loop_, host_, config_.dns));
+        GV_TRY_VOID(dns_.start());
         if (!config_.xds.bind.empty()) {
             xds_ = GV_TRY(XdsListener::open(loop_, host_, config_, xds_connections));
         }
         host_.watch_also([this, awaited = AwaitedAddresses(config_)](
                              std::vector<control::Condition>& found) mutable {
             awaited.add_conditions(found);
+            dns_.add_conditions(found);
             if (xds_) xds_->add_conditions(found);
         });
         host_.count_also([this](Host::Counters& counters) {
             if (consul_) consul_->add_counters(counters);
-            if (dns_) dns_->add_counters(counters);
+            if (dns_.listener()) dns_.listener()->add_counters(counters);
             if (xds_) xds_->add_counters(counters);
         });
         return {};
@@ -324,9 +332,9 @@ private:
         run["tls"] = !config_.http.tls_certificate.empty();
         if (old_rest_) run["gossiperl_rest"] = to_string(old_rest_->bound());
         if (consul_) run["consul"] = to_string(consul_->bound());
-        if (dns_) {
-            run["dns"] = to_string(dns_->bound());
-            run["dns_domains"] = boost::json::value_from(dns_->domains());
+        if (const DnsListener* const dns = dns_.listener()) {
+            run["dns"] = to_string(dns->bound());
+            run["dns_domains"] = boost::json::value_from(dns->domains());
         }
         if (xds_) run["xds"] = to_string(xds_->bound());
         run["overlays"] = std::move(overlays);
@@ -350,7 +358,7 @@ private:
             for (const Refusal& refusal : refusals) fail(refusal);
             return stop(1);
         }
-        if (!config_.join_token) return on_ready();
+        if (!config_.join_token || host_.has_retired_from(*config_.join_token)) return on_ready();
         host_.join(*config_.join_token, [this](const Outcome<control::OverlayView>& joined) {
             if (joined) return on_ready();
             fail(joined.error());
@@ -379,8 +387,8 @@ private:
         patience_.end();
         if (host_.info().overlays == 0 && !old_rest_) {
             runtime::log::warn("agent",
-                               "no overlay is defined: create one with 'grapevine overlay create "
-                               "NAME', or join one with 'grapevine join TOKEN'");
+                               "no overlay is defined: create one with 'grapevine init NAME', or "
+                               "join one with 'grapevine join INVITATION'");
         }
         runtime::log::info("agent", "grapevine {} is ready on {}://{}", GRAPEVINE_VERSION,
                            config_.http.tls_certificate.empty() ? "http" : "https",
@@ -400,7 +408,7 @@ private:
 
     Outcome<void> check_rings(const Config& config) {
         for (const auto& [overlay, refusal] : config.refused_without_ring) {
-            if (!GV_TRY(Definitions(store_).has_ring(overlay))) return std::unexpected(refusal);
+            if (!GV_TRY(Definitions(store_).has_keys(overlay))) return std::unexpected(refusal);
         }
         return {};
     }
@@ -483,7 +491,7 @@ private:
         // a failure.
         host_.announce_restart(ending_);
         if (consul_) consul_->stop();
-        dns_.reset();
+        dns_.stop();
         xds_.reset();
         if (api_) api_->close_streams();
         stop_timer_.emplace(loop_, [this] { loop_.stop(); });
@@ -511,7 +519,7 @@ private:
     std::optional<runtime::Timer> start_timer_;
     std::optional<runtime::Timer> run_file_timer_;
     std::unique_ptr<ConsulListener> consul_;
-    std::unique_ptr<DnsListener> dns_;
+    DnsSwitch dns_{loop_, host_, store_, config_.dns};
     std::unique_ptr<XdsListener> xds_;
     std::optional<runtime::Timer> ready_timer_;
     std::optional<runtime::Timer> stop_timer_;

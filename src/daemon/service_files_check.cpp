@@ -1,5 +1,6 @@
 #include "daemon/service_files_check.hpp"
 
+#include <algorithm>
 #include <cassert>
 #include <cerrno>
 #include <filesystem>
@@ -13,6 +14,7 @@
 
 #include "daemon/host/definitions.hpp"
 #include "daemon/host/lockout.hpp"
+#include "daemon/host/overlay_layers.hpp"
 #include "daemon/named_files.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -49,30 +51,63 @@ Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& 
     });
 }
 
+/// A table with the keys of another overlay takes the host out of the one that it has joined.
+void warn_of_hidden_keys(const OverlayLayers& layers, ServiceFilesCheck& check) {
+    if (!layers.stored || layers.uses_stored()) return;
+    const auto used = layers.spec().keys.value_or(std::vector<std::string>());
+    const auto hidden = layers.stored->keys.value_or(std::vector<std::string>());
+    if (std::ranges::find_first_of(used, hidden) != used.end()) return;
+    check.warnings.push_back(fmt::format(
+        "overlay '{}' has other keys than the one that this host has created or joined, and "
+        "replaces it; to add settings to that one, remove 'keys'",
+        layers.stored->name));
+}
+
+void check_layers(const Config& config, const OverlayLayers& layers, StoreGate& store,
+                  ServiceFilesCheck& check) {
+    const control::OverlaySpec spec = layers.spec();
+    warn_of_hidden_keys(layers, check);
+    const auto refused = config.refused_without_ring.find(spec.name);
+    if (refused != config.refused_without_ring.end() &&
+        !Definitions(store).has_keys(spec.name).value_or(false))
+        return check.obstacles.push_back(refused->second);
+    for (Outcome<void> each :
+         {layers.check(), check_keeps_key(store, spec), check_stays_admitted(store, spec)}) {
+        if (each) continue;
+        each.error().message.insert(0, fmt::format("overlay '{}': ", spec.name));
+        // The daemon may get its name from a flag or a variable that this check was not given.
+        const bool is_guessed = each.error().field == "member_name" &&
+                                spec.member_name == sources_of_process().host_name;
+        if (is_guessed) {
+            check.warnings.push_back(describe(each.error()));
+        } else {
+            check.obstacles.push_back(each.error());
+        }
+    }
+}
+
 void add_lockouts(const Config& config, ServiceFilesCheck& check) {
     std::error_code error;
     if (config.overlays.empty() ||
         (!fs::exists(fs::path(config.state_folder) / "state.db", error) && !error))
         return;
-    const auto read = read_store<void>(config.state_folder, [&](StoreGate& store) {
+    const auto read = read_store<void>(config.state_folder, [&](StoreGate& store) -> Outcome<void> {
+        std::vector<std::string> damaged;  // A start leaves them out too.
+        const auto stored = GV_TRY(Definitions(store).load(damaged));
         for (const control::OverlaySpec& spec : config.overlays) {
-            auto admitted = check_stays_admitted(store, completed(spec, config.name));
-            if (admitted) continue;
-            admitted.error().message.insert(0, fmt::format("overlay '{}': ", spec.name));
-            // The daemon may get its name from a flag or a variable that this check was not given.
-            const bool is_guessed = admitted.error().field == "member_name" && !spec.member_name &&
-                                    config.name == sources_of_process().host_name;
-            if (is_guessed) {
-                check.warnings.push_back(describe(admitted.error()));
-            } else {
-                check.obstacles.push_back(admitted.error());
-            }
+            OverlayLayers layers;
+            layers.configure(config, spec.name);
+            const auto found = std::ranges::find(stored, spec.name, &control::OverlaySpec::name);
+            if (found != stored.end()) layers.stored = *found;
+            check_layers(config, layers, store, check);
         }
-        return Outcome<void>();
+        return {};
     });
     if (!read) {
-        check.warnings.push_back("it is not checked whether this host stays admitted: " +
+        check.warnings.push_back("it is not checked whether this host stays a member: " +
                                  describe(read.error()));
+        for (const auto& [overlay, refusal] : config.refused_without_ring)
+            check.warnings.push_back(refusal.message + ", unless the state folder has its keys");
     }
 }
 

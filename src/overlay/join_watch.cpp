@@ -234,6 +234,10 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     add_flapping(now, overlay, present);
     std::ranges::move(decision_conditions(overlay), std::back_inserter(present));
     if (auto refusal = refusal_condition(now, overlay)) present.push_back(*std::move(refusal));
+    auto difference = settings_condition(overlay);
+    if (!difference) had_equal_settings_at_ = now;
+    if (difference && now - had_equal_settings_at_ >= kDifferencePatience)
+        present.push_back(*std::move(difference));
     add_flood(now, overlay, present);
     std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));

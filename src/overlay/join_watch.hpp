@@ -24,7 +24,10 @@ public:
     /// Longer than the pause between two attempts of a member that is not alone.
     static constexpr Duration kRefusalLife = std::chrono::seconds(45);
 
-    explicit OverlayWatch(Instant now) : had_company_at_(now) {}
+    /// Longer than all members need to obey a decision about their common settings.
+    static constexpr Duration kDifferencePatience = std::chrono::seconds(20);
+
+    explicit OverlayWatch(Instant now) : had_company_at_(now), had_equal_settings_at_(now) {}
 
     /// The conditions that hold, once a second at most, and only if there are or were any.
     std::optional<std::vector<control::Condition>> look(Instant now, const Overlay& overlay,
@@ -32,6 +35,7 @@ public:
 
 private:
     Instant had_company_at_;
+    Instant had_equal_settings_at_;
     Instant next_look_{};
     bool had_any_ = false;
     std::uint64_t dropped_cells_ = 0;

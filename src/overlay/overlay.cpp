@@ -133,6 +133,10 @@ wire::MemberRecord Overlay::first_record(const Start& start) const {
             native::append_operators_mark(record.extensions,
                                           admission::mark_of_operators(settings_.operators));
     }
+    if (settings_.common) {
+        const auto mark = static_cast<std::uint32_t>(mix64(fnv1a(as_bytes(*settings_.common))));
+        native::append_settings_mark(record.extensions, mark);
+    }
     return record;
 }
 

@@ -238,6 +238,9 @@ public:
     /// Refused, with nothing changed, as by `Rollout::begin` and `Notices::propose`.
     Outcome<std::uint64_t> propose_settings(Instant now, const RolloutOrder& order,
                                             const crypto::Signer& signer);
+    /// Replaces the notice with the common settings, which the driver obeys. Refused as by
+    /// `Notices::propose`.
+    Outcome<void> decide_common_settings(Instant now, Bytes body, const crypto::Signer& signer);
     /// Undoes the last roll-out on all members, whether it has ended or not. The operator signed
     /// this notice when the roll-out began. Refused as by `Rollout::take_back`.
     Outcome<void> take_settings_back(Instant now);

@@ -47,6 +47,8 @@ struct Settings {
     bool is_admission_required = false;
     std::optional<admission::SecretTicket> ticket;
     protocol::ProtocolConfig protocol;
+    /// Those of `protocol` that must be equal on all members, as text. Our record has its hash.
+    std::optional<std::string> common;
     std::string member_name;
     std::vector<wire::Label> labels;
     std::vector<Endpoint> addresses;  ///< Published in our record, best first.

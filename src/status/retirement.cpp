@@ -37,7 +37,7 @@ std::vector<Candidate> candidates_of(const Overview& overview, control::RetireRe
         if (each.is_present()) {
             added.obstacle =
                 still_runs(fmt::format("the host '{}' is alive", each.name),
-                           "run 'grapevine service drain' there, and switch it off first");
+                           "run 'grapevine retire --self' there, or switch it off first");
         }
     }
     if (kind == host) return all;

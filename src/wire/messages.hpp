@@ -186,7 +186,13 @@ struct StateDelta {
 // -- Notices for the whole overlay (protocol/notices.hpp) --
 
 /// The known kinds. Notices of other kinds are kept and forwarded.
-enum class NoticeKind : std::uint8_t { rotation = 1, configuration = 2, wipe = 3, summary = 4 };
+enum class NoticeKind : std::uint8_t {
+    rotation = 1,
+    configuration = 2,
+    wipe = 3,
+    summary = 4,
+    common = 5
+};
 
 /// Data that every member must hold. Of the notices with the same `kind` and `name` the one with
 /// the highest `epoch` is valid. Immutable and shared.

@@ -105,10 +105,12 @@ def commands(program: str, known: Json | None = None) -> Json:
     """Every command, as its help describes it. What is `known` from an earlier program and in no
     help any more counts if it is still accepted: names may be hidden, but not taken away."""
     found: Json = {}
+    # Since 0.5.0, the plain help leaves out rare commands and flags.
+    words = ["help", "all"] if _output(program, "help", "all")[0] == 0 else ["help"]
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         paths = [""]
         while paths:
-            helps = pool.map(lambda path: _output(program, *path.split(), "--help"), paths)
+            helps = pool.map(lambda path: _output(program, *words, *path.split()), paths)
             level, paths = paths, []
             for path, (_, text, _) in zip(level, helps):
                 found[path] = parse_help(text)

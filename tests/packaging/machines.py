@@ -45,7 +45,14 @@ class Machine:
 
     def kill(self) -> None:
         """Ends all its processes at once, as a power cut does."""
-        os.kill(int(self._init), signal.SIGKILL)
+        self._end(signal.SIGKILL)
+
+    def power_off(self) -> None:
+        """Lets systemd stop all units first."""
+        self._end(signal.SIGRTMIN + 4)
+
+    def _end(self, number: int) -> None:
+        os.kill(int(self._init), number)
         if not until(lambda: not Path(f"/proc/{self._init}").exists()):
             raise Failed("the container does not end")
 
@@ -111,8 +118,8 @@ def booted(root: Path, network: Path | None = None) -> Iterator[Machine]:
              "setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--boot",
              f"--network-namespace-path={network}" if network else "--private-network",
              "--capability=CAP_NET_ADMIN",  # Its units may configure that network, as on a host.
-             "--register=no", *unit, "--link-journal=no", f"--machine={name}",
-             f"--directory={root}"],
+             "--resolv-conf=off", "--register=no", *unit, "--link-journal=no",
+             f"--machine={name}", f"--directory={root}"],
             env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
             stdin=subprocess.DEVNULL, stdout=log, stderr=log) as container:
         try:

@@ -29,7 +29,7 @@ from pages import Example, read_examples
 PAGE = "docs/tutorial/first-service.md"
 HOSTS = ("alpha", "beta", "gamma")
 INSTALLABLE = ("gunicorn", "bind9-dnsutils", "nginx", "curl", "haproxy", "socat", "procps",
-               "systemd-resolved", "dnsmasq-base")
+               "systemd-resolved", "dnsmasq", "iproute2")
 DEPLOYS = 20
 REQUESTS_PER_SECOND = 200
 # Gunicorn's worker runs this at its exit. Its port stays open meanwhile, and nobody answers.
@@ -68,6 +68,8 @@ class Site:
             (root / "etc/hostname").write_text(f"{name}\n")
             (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
             self._boot(name)
+            self.machines[name].run("apt-get install -y systemd-resolved iproute2 && "
+                                    "systemctl start dbus systemd-resolved")
 
     def in_network_of(self, name: str) -> list[str]:
         return ["nsenter", f"--net={self._namespace(name)}"]
@@ -84,9 +86,9 @@ class Site:
         sentence = re.split(r"\.\s", example.said)[-1]
         names = HOSTS if "every host" in sentence else re.findall("|".join(HOSTS), sentence)
         for name in names:
-            script = re.sub(r"gv1\.\w+\.\.\.", self._invitation, example.text)
+            script = re.sub(r"gv2\.\w+\.\.\.", self._invitation, example.text)
             shown = self.machines[name].run(f"cd\n{script}")
-        if invitation := re.search(r"gv1\.[\w-]+", shown):
+        if invitation := re.search(r"gv2\.[\w-]+", shown):
             self._invitation = invitation[0]
         return shown
 

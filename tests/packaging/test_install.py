@@ -38,7 +38,7 @@ def packages() -> tuple[Path, Path]:
 
 def check_first_use(machine: Machine, install: str) -> None:
     begun = time.monotonic()
-    members = machine.run(f"{install}; grapevine overlay create prod; grapevine members")
+    members = machine.run(f"{install}; grapevine init prod; grapevine members")
     seconds = time.monotonic() - begun
     check("(here)" in members and seconds < 60, f"members are listed after {seconds:.1f} s")
     machine.shows("keys are private", f"stat -c '%U %a' {CONFIG} /var/lib/grapevine",

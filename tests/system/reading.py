@@ -241,7 +241,7 @@ class Reader:
     def _filled(self, text: str) -> str:
         """With what the reader has seen instead of what the page has shortened."""
         everything = "\n".join(terminal.shown(0) for terminal in self._terminals)
-        for shortened, whole in ((r"gv1\.\w+\.\.\.", r"gv1\.[\w-]+"),
+        for shortened, whole in ((r"gv[12]\.\w+\.\.\.", r"gv[12]\.[\w-]+"),
                                  (r"gv_\.\.\.", r"gv_[\w-]+"),
                                  (r'(?<=\[")\.\.\.(?="\])', r"(?m)^[\w-]{43}$"),  # An operator.
                                  (r"[0-9a-f]+\.\.\.-[0-9a-f]+\.\.\.",

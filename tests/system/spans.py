@@ -65,7 +65,7 @@ class Commands:
 
     @functools.cache
     def _help(self, path: str) -> str:
-        return run(*path.split(), "--help")[1]
+        return run("help", "all", *path.split())[1]
 
 
 def _wrong_setting(span: Span) -> str:

@@ -68,7 +68,7 @@ class BadInput(unittest.TestCase):
                          "overlay.demo.keys", "grapevine keys generate")
 
     def test_damaged_invitation(self):
-        self.assert_says(self.agent("--join", "gv1.AAAAAAAA"), FAILED, "the token")
+        self.assert_says(self.agent("--join", "gv1.AAAAAAAA"), FAILED, "the invitation")
 
     def test_overlay_port_in_use(self):
         taken, port = taken_port()

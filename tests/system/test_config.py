@@ -51,7 +51,7 @@ class Config(unittest.TestCase):
         code, _, err = self.propose("retention_age=1")
         self.assertEqual(code, 1)
         self.assertIn("retention_age", err)
-        code, _, err = self.propose("detector=swim")
+        code, _, err = self.propose("cipher=aes-256-gcm")
         self.assertEqual(code, 1)
         self.assertIn("running overlay", err)
         self.assertEqual(self.daemons[0].run("config", "propose", "rumor_k=5")[0], 2)

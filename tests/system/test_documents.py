@@ -71,6 +71,8 @@ INSTEAD = (
             r"test -x ~/grapevine/packaging/\1"),
     Instead("packaging/README.md", r"(?:sudo )?(apt install|cmake --install|tar -xf|podman|"
             r"systemctl)", _INSTALLS, r"grep -r '\1' ~/grapevine/tests/packaging"),
+    Instead("docs/guide/dns.md", r"(grapevine dns (?:en|dis)able)",
+            "./dev test setup does it, with systemd", r"\1 --help"),
     Instead("docs/guide/.*", r"cp /usr/share/doc/grapevine/(\S+) (\S+)", _INSTALLS,
             r"install -D -t \2 ~/grapevine/\1"),
     Instead("docs/guide/containers.md", r"systemctl enable --now (\S+)", _INSTALLS,
@@ -95,7 +97,7 @@ BEFORE = {
     "docs/guide/configuration-rollout.md": Before(has_operator=True),
     "docs/guide/dashboard.md": Before(),
     "docs/guide/datacenters.md": Before("demo", (("alpha", 'dc = "fra"'), ("beta", 'dc = "ams"')),
-                                        'zone_label = "dc"'),
+                                        'zone_label = "dc"', True),
     "docs/guide/deploys.md": Before(),
     "docs/guide/events.md": Before(),
     "docs/guide/handlers.md": Before(),
@@ -132,7 +134,8 @@ ELSEWHERE_FROM = {
     "docs/tutorial/pipeline.md": "## 4. ZooKeeper", "docs/guide/pipeline.md": "## Run it",
     # It needs the original daemon and traffic: test_migration.py.
     "docs/guide/gossiperl.md": "## Before you begin",
-    # It needs systemd: tests/packaging/test_deploys.py.
+    # They need systemd: tests/packaging/test_setup.py and test_deploys.py.
+    "README.md": "## Find a service",
     "docs/tutorial/first-service.md": "## 1. Install the package",
 }
 

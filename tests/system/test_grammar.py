@@ -15,7 +15,7 @@ NOWHERE = "unix:/nonexistent/api.sock"
 
 @functools.cache
 def helps() -> dict[str, str]:
-    return {path: run(*path.split(), "--help")[1] for path in Commands().commands}
+    return {path: run("help", "all", *path.split())[1] for path in Commands().commands}
 
 
 def is_accepted(path: str, *words: str) -> bool:

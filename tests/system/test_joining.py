@@ -24,7 +24,7 @@ class Joining(NetworkTest):
         new = self.daemon(self.other_host, "new").start()
         changed = self.token[:30] + ("A" if self.token[30] != "A" else "B") + self.token[31:]
         for arguments, sentence in (
-                (["join", self.token[:-5]], "the token is cut short"),
+                (["join", self.token[:-5]], "the invitation is cut short"),
                 (["join", f'token: "{changed}"'], "a character was changed"),
                 (["join", self.token, self.token], "more than one invitation"),
                 (["join", "10.77.0.1:"], "has no port"),

@@ -62,8 +62,10 @@ class NamedDaemon(unittest.TestCase):
         paths = {path for path, text in helps().items() if "\n  --url URL" in text
                  and not re.search(r"\[OPTIONS\] \w|Required\.", text)}
         self.assertGreater(len(paths), 25)
-        # Two wait for their daemon, one only reads a file, and one has nothing to send.
-        paths -= {"containers", "render", "token", "state load"}
+        # Two wait for their daemon, one only reads a file, and three have nothing to send.
+        paths -= {"containers", "render", "token", "state load", "admission withdraw", "retire"}
+        # These would set up the resolver of the machine that runs the test.
+        paths -= {"dns enable", "dns disable"}
         for path in sorted(paths | {"dns setup"}):
             code, _, err = run(*path.split(), GRAPEVINE_STATE=self.trial.state)
             self.assertEqual(code, UNREACHABLE, (path, err))

@@ -164,7 +164,7 @@ def test_a_reload_changes_the_policy_and_ends_the_hint():
             fra.ok("reload")
             becomes(lambda: [by_dns(fra, "web.service"), fra.ports("web"), session.chosen()],
                     [wanted] * 3, f"{policy} gives {wanted}")
-            check("service_policy" not in said(fra, "info"), f"{policy} needs no hint")
+            check("no service_policy" not in said(fra, "info"), f"{policy} needs no hint")
 
 
 def test_the_policy_of_a_service_wins_and_that_of_a_request_wins_over_both():

@@ -112,7 +112,7 @@ class Operators(unittest.TestCase):
         other = self.add("other")
         self.configure(other, seeds=self.addresses(self.one))
         self.assertIn("has seeds but no keys", other.run("reload")[2])
-        self.assertIn("unless the state folder has the key",
+        self.assertIn("has seeds but no keys",
                       run("agent", "--check", "--config", other.folder / "grapevine.toml",
                           "--state", other.state)[2])
         other.stop()

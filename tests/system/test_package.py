@@ -58,12 +58,13 @@ class Packages(unittest.TestCase):
                 self.assertEqual(set(re.findall(r"=(\S*)/bin/grapevine", text)), {prefix})
 
     def test_every_command_has_a_manual_page_with_its_flags(self) -> None:
-        commands = re.findall(r"^  ([a-z-]+\w)  ", run("help")[1].partition("ommands:")[2], re.M)
+        commands = re.findall(r"^  ([a-z-]+\w)  ", run("help", "all")[1].partition("ommands:")[2],
+                              re.M)
         self.assertIn("members", commands)
         for words in [*([command] for command in commands), ["state", "put"]]:
             file = self.work / f"usr/share/man/man1/grapevine-{words[0]}.1.gz"
             page = gzip.decompress(file.read_bytes()).decode()
-            for flag in re.findall(r"--[a-z-]+", run("help", *words)[1]):
+            for flag in re.findall(r"--[a-z-]+", run("help", "all", *words)[1]):
                 self.assertIn(flag.replace("-", r"\-"), page)
 
     def test_the_settings_in_comments_are_valid(self) -> None:

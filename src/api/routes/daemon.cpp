@@ -216,6 +216,13 @@ void handle_reload(Service& service, const CallPointer& call) {
     }));
 }
 
+template <Options::Switch Wanted>
+void handle_dns_switch(Service& service, const CallPointer& call) {
+    const auto switched = service.options().switch_dns(Wanted);
+    if (!switched) return call->refuse(switched.error());
+    call->reply({});
+}
+
 Outcome<void> take_condition_report(Service& service, const Call& call) {
     constexpr std::size_t kMax = control::kConditionTextBytesMax;
     ConditionReport report = GV_TRY(decode<ConditionReport>(call.request.body));
@@ -283,6 +290,16 @@ Routes daemon_routes() {
                    "when they are applied, with what was refused or left out.")
             .on(Reach::all_overlays)
             .answers<Reload>()
+            .fails_with({ProblemKind::unavailable}),
+        Route("PUT /v1/dns", "startDns", Access::admin, handle_dns_switch<Options::Switch::on>)
+            .about("Start the DNS server",
+                   "On loopback, at the first free port from 8600, also after a restart. `getInfo` "
+                   "has the address. Nothing changes if the server runs already.")
+            .on(Reach::all_overlays)
+            .fails_with({ProblemKind::conflict, ProblemKind::unavailable}),
+        Route("DELETE /v1/dns", "stopDns", Access::admin, handle_dns_switch<Options::Switch::off>)
+            .about("Stop the DNS server", "It keeps running if the configuration has dns.bind.")
+            .on(Reach::all_overlays)
             .fails_with({ProblemKind::unavailable}),
         Route("PUT /v1/overlays/{overlay}/conditions", "reportConditions", Access::publish,
               handle_condition_report)

@@ -87,7 +87,7 @@ struct InvitationToken {
 };
 void add_fields(BodyFields& from, InvitationToken& body) {
     from.name("InvitationToken");
-    from.add("token", body.token, {.about = "The invitation.", .example = R"("gvi_...")"});
+    from.add("token", body.token, {.about = "The invitation.", .example = R"("gv1....")"});
 }
 
 struct Invitation {
@@ -127,6 +127,16 @@ void add_fields(AnswerFields& to, const control::SeedReport& report) {
                        "unreachable", "prohibited", "other_version", "self"}});
     to.add("text", report.text, {"An explanation for people."});
     to.add("cure", report.cure);
+}
+
+void add_fields(AnswerFields& to, const control::SettingView& setting) {
+    to.name("OverlaySetting", "A setting that does not have its default.");
+    to.add("name", setting.name);
+    to.add("value", setting.value, {"As in the configuration file. Empty if it is a secret."});
+    to.add("source", setting.source,
+           {.about = "stored: by creating, joining or changing it. configuration: the file, a flag "
+                     "or a variable. overlay: an operator has set it for all members.",
+            .one_of = {"stored", "configuration", "overlay"}});
 }
 
 void add_fields(AnswerFields& to, const control::OverlayView& overlay) {
@@ -173,6 +183,7 @@ void add_fields(AnswerFields& to, const control::OverlayView& overlay) {
     to.add("local_health", overlay.local_health, {"0 is healthy; a higher number is slower."});
     to.add_optional("pressure", overlay.pressure);
     to.add("counters", overlay.counters);
+    to.add_if(!overlay.settings.empty(), "settings", overlay.settings);
 }
 
 void add_fields(AnswerFields& to, const std::vector<control::OverlayView>& overlays) {
@@ -286,6 +297,10 @@ void handle_leave(Service& service, const CallPointer& call) {
     service.control().leave_overlay(call->path_value("overlay"), answer(call));
 }
 
+void handle_leave_for_good(Service& service, const CallPointer& call) {
+    service.control().leave_for_good(call->path_value("overlay"), answer(call));
+}
+
 void handle_rejoin(Service& service, const CallPointer& call) {
     service.control().rejoin_overlay(call->path_value("overlay"), answer(call));
 }
@@ -342,13 +357,18 @@ Routes overlay_routes() {
             .about("Leave an overlay",
                    "Tells the other members, and keeps the definition. The daemon joins again with "
                    "rejoinOverlay, or at its next start."),
+        Route("POST /v1/overlays/{overlay}/leave-for-good", "leaveForGood", Access::admin,
+              handle_leave_for_good)
+            .about("Retire this host",
+                   "Leaves, and the other members retire this host. It stays out when its daemon "
+                   "restarts, until it rejoins or takes an invitation."),
         Route("POST /v1/overlays/{overlay}/rejoin", "rejoinOverlay", Access::admin, handle_rejoin)
             .about("Return to an overlay that was left",
                    "With the same identity, record and services. Answers when the overlay runs, "
                    "and changes nothing if it runs already."),
         Route("POST /v1/overlays/{overlay}/invite", "inviteToOverlay", Access::admin, handle_invite)
             .about("Make an invitation",
-                   "A token with the name, key and seeds of the overlay. Everybody who has it can "
+                   "It has the name, key and seeds of the overlay. Everybody who has it can "
                    "join: keep it secret. It is valid for as long as the key. While admission is "
                    "enforced it admits nobody: `grapevine invite` adds the ticket.")
             .takes<InviteSeeds>(Body::optional_json)

@@ -58,6 +58,10 @@ void add_fields(AnswerFields& to, const control::RolloutView& view) {
            {"A roll-out that was proposed here at the same time was dropped for this one."});
     to.add("settings", view.settings);
     to.add("members", view.members);
+    to.add_optional(
+        "common", view.common,
+        {.about = "The common settings that an operator has decided. Empty: the default.",
+         .schema = "Labels"});
 }
 
 namespace {
@@ -91,8 +95,9 @@ Routes rollout_routes() {
             .about("Roll settings out to the whole overlay",
                    "A few members, the canaries, apply them first and watch their own health. If "
                    "all canaries are well for three health intervals, all members apply them. If "
-                   "one is unwell, dies or restarts, all return to the settings before. Needs the "
-                   "signature of an operator.")
+                   "one is unwell, dies or restarts, all return to the settings before. Common "
+                   "settings, such as zone_label, are applied by all members without a trial. "
+                   "Needs the signature of an operator.")
             .takes<control::ProposeRollout>()
             .answers<control::RolloutView>(202),
         Route("POST /v1/overlays/{overlay}/config/return", "returnConfig", Access::admin,

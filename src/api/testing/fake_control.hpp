@@ -378,6 +378,9 @@ public:
     void leave_overlay(const std::string& overlay, control::Reply<void> reply) override {
         give_on(overlay, std::move(reply), {});
     }
+    void leave_for_good(const std::string& overlay, control::Reply<void> reply) override {
+        give_on(overlay, std::move(reply), {});
+    }
     void rejoin_overlay(const std::string& overlay, control::Reply<void> reply) override {
         give_on(overlay, std::move(reply), {});
     }

@@ -34,11 +34,6 @@ struct Agent : Command {
         // A running daemon writes those of the configuration to its log.
         files.warnings.insert(files.warnings.begin(), config->warnings.begin(),
                               config->warnings.end());
-        for (const auto& [overlay, refusal] : config->refused_without_ring) {
-            files.warnings.push_back(refusal.message +
-                                     ", unless the state folder has the key of a rotation; the "
-                                     "daemon checks that when it starts or reloads");
-        }
         for (const std::string& warning : files.warnings) {
             console.err << fmt::format("warning: {}\n", safe_text(warning));
         }
@@ -56,7 +51,7 @@ void add_agent(Commands& commands) {
   grapevine agent --check                          check the configuration
   grapevine agent --overlay demo --bind 0.0.0.0:9471
                                                    a new overlay; its key is made and stored
-  grapevine agent --join gv1.ABCD...               enter the overlay of an invitation
+  grapevine agent --join gv2.ABCD...               enter the overlay of an invitation
   grapevine agent --config ./grapevine.toml --log-level debug
 
 On SIGTERM the daemon leaves its overlays and ends. On SIGHUP it reads the configuration again;

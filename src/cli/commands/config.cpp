@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/deciding.hpp"
+#include "daemon/settings/common_settings.hpp"
 
 // Settings for a whole overlay.
 namespace grapevine::cli {
@@ -26,12 +27,27 @@ std::string value_or_own(const json::value& setting, std::string_view key) {
     return value.empty() ? "as configured" : safe_text(value);
 }
 
+std::string common_settings_text(const json::value& answer) {
+    const json::object* const common = value_at(answer, "common").if_object();
+    if (common == nullptr || common->empty()) return {};
+    std::string text =
+        "common settings; all members apply them within seconds, but daemons before 0.5.0 do "
+        "not:\n";
+    for (const auto& [name, value] : *common) {
+        const std::string shown = safe_text(text_of(value));
+        text += fmt::format("  {} = {}\n", safe_text(std::string(name)),
+                            shown.empty() ? "the default" : shown);
+    }
+    return text;
+}
+
 std::string config_page(const json::value& answer, const Paint& paint) {
     const auto epoch = number_at(answer, "epoch");
-    if (epoch == 0) return "nothing is set for the whole overlay\n";
+    const std::string common = common_settings_text(answer);
+    if (epoch == 0) return common.empty() ? "nothing is set for the whole overlay\n" : common;
     const std::string stage = text_at(answer, "stage");
-    std::string page = fmt::format("epoch {}: {}; this member runs epoch {}\n", epoch,
-                                   safe_text(stage), number_at(answer, "running"));
+    std::string page = common + fmt::format("epoch {}: {}; this member runs epoch {}\n", epoch,
+                                            safe_text(stage), number_at(answer, "running"));
     if (stage == "canary") {
         page += fmt::format(
             "{:.1f}% are canaries; all members follow when these were well for 3 x {} ms\n",
@@ -104,8 +120,15 @@ struct ConfigPropose : OverlayCommand {
         if (!canary->empty()) wanted["canary_permille"] = GV_TRY(permille_of(*canary));
         if (health_interval.is_given()) wanted["health_interval_ms"] = health_interval.ms();
         if (*is_traffic_allowed) wanted["is_traffic_allowed"] = true;
-        const json::value answer = GV_TRY(decide(remote, "POST", "/config", wanted, *operator_file,
-                                                 daemon::Decision::Kind::settings));
+        daemon::SettingPairs pairs;
+        for (const auto& [name, value] : wanted["settings"].as_object())
+            pairs.emplace_back(name, text_of(value));
+        using Kind = daemon::Decision::Kind;
+        std::string file = *operator_file;
+        if (file.empty()) file = existing_operator_file(GV_TRY(remote.overlay()), console);
+        const json::value answer =
+            GV_TRY(decide(remote, "POST", "/config", wanted, file,
+                          daemon::has_common_setting(pairs) ? Kind::common : Kind::settings));
         return print(answer, config_page);
     }
 };
@@ -123,11 +146,15 @@ HEALTH is the state of a member in the last roll-out: well or unwell (a canary),
 nothing to watch), refused (it does not know a setting) or silent. REASON is why the roll-out was
 ended.)",
         "/config", config_page);
-    family.add<ConfigPropose>("propose", "Roll settings out to all members, a few first.",
+    family.add<ConfigPropose>("propose", "Change settings on all members.",
                               R"(Examples:
   grapevine config propose retention_age=10m --operator-key ops.key
   grapevine config propose profile=wan --canary 5% --health-interval 60000 --operator-key ops.key
   grapevine config propose profile= --operator-key ops.key      as each member is configured
+  grapevine config propose zone_label=dc ring_pause=5s --operator-key ops.key
+
+Settings that must be equal, such as zone_label and ring_pause, change on all members within
+seconds. Without a value, such a setting gets its default. Other settings have a trial.
 
 A few members try the settings first. If all of them are well for three health intervals, all other
 members follow. If one is unwell, sends much more than before, dies or restarts, all return to the

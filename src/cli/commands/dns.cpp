@@ -1,3 +1,5 @@
+#include "cli/commands/dns.hpp"
+
 #include <algorithm>
 #include <filesystem>
 #include <fmt/format.h>
@@ -11,30 +13,14 @@
 #include "runtime/files/files.hpp"
 #include "runtime/process/process_output.hpp"
 
-// How the resolver of a host passes our domain to the daemon.
 namespace grapevine::cli {
 namespace {
 
 constexpr std::size_t kDnsSetupReadBytes = 1024 * 1024;
 
-/// Where the daemon answers.
-struct NameServer {
-    Endpoint address;
-    Texts domains;
-};
-
-/// What cannot be read counts as absent.
-bool host_has(const char* path) {
-    std::error_code unreadable;
-    return std::filesystem::exists(std::filesystem::symlink_status(path, unreadable));
-}
-
 // -- systemd-resolved --
 
-/// A link that leads nowhere. Unlike the files of resolved itself, it is gone after a stop.
-constexpr const char* kResolvedRuns = "/run/systemd/units/invocation:systemd-resolved.service";
-constexpr const char* kResolvedDropIn = "/etc/systemd/resolved.conf.d/grapevine.conf";
-constexpr std::string_view kResolvedLink = "grapevine-dns";
+constexpr std::string_view kResolvedLink = kResolvedUnit.unit;
 
 /// The servers or domains that resolved has, apart from ours.
 struct ResolvedList {
@@ -68,19 +54,19 @@ Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours
     return list;
 }
 
-std::string drop_in_for_resolved(const NameServer& server) {
+ResolverLines drop_in_for_resolved(const NameServer& server) {
     std::string text = fmt::format(
         "# systemd-resolved: {}\n{}"
         "# Then: systemctl restart systemd-resolved\n"
         "# Only for a host whose other name servers belong to its interfaces, as with DHCP.\n"
         "[Resolve]\nDNS={}\n",
-        kResolvedDropIn,
+        kResolvedDropIn.path,
         host_has("/etc/systemd/resolved.conf.d")
             ? ""
             : "# First: mkdir -p /etc/systemd/resolved.conf.d\n",
         to_string(server.address));
     for (const std::string& domain : server.domains) text += fmt::format("Domains=~{}\n", domain);
-    return text;
+    return {text, kResolvedDropIn};
 }
 
 /// resolved uses an interface only if it has a carrier, and an address whose scope is global. More
@@ -112,14 +98,21 @@ ExecStopPost=-ip link delete dev {0}
 WantedBy=systemd-resolved.service
 )",
         kResolvedLink, to_string(server.address), fmt::join(server.domains, " ~"),
-        host_has(kResolvedDropIn)
-            ? fmt::format("rm {} && systemctl restart systemd-resolved && ", kResolvedDropIn)
+        host_has(kResolvedDropIn.path)
+            ? fmt::format("rm {} && systemctl restart systemd-resolved && ", kResolvedDropIn.path)
             : "");
+}
+
+}  // namespace
+
+bool host_has(std::string_view path) {
+    std::error_code unreadable;
+    return std::filesystem::exists(std::filesystem::symlink_status(path, unreadable));
 }
 
 /// resolved takes all global servers for equal, and with a domain that begins with '~' it asks them
 /// for no other names. A global server also displaces those of /etc/resolv.conf and FallbackDNS=.
-Attempt<std::string> lines_for_resolved(const NameServer& server) {
+Attempt<ResolverLines> lines_for_resolved(const NameServer& server) {
     if (!host_has(kResolvedRuns)) return drop_in_for_resolved(server);
     Texts routed;
     for (const std::string& domain : server.domains) routed.push_back('~' + domain);
@@ -134,7 +127,8 @@ Attempt<std::string> lines_for_resolved(const NameServer& server) {
     if (!servers.is_on_link && !servers.is_global) {
         const auto used =
             runtime::read_file("/run/systemd/resolve/resolv.conf", kDnsSetupReadBytes);
-        const bool has_ours = host_has(kResolvedDropIn) || host_has("/sys/class/net/grapevine-dns");
+        const bool has_ours =
+            host_has(kResolvedDropIn.path) || host_has("/sys/class/net/grapevine-dns");
         if (used && as_text(*used).contains("\nnameserver ") && !has_ours) {
             return fail(ExitCode::failed,
                         "systemd-resolved has only its fallback servers, and would drop them for "
@@ -143,42 +137,42 @@ Attempt<std::string> lines_for_resolved(const NameServer& server) {
                         "systemd-resolved, and run this again");
         }
     }
-    return unit_for_resolved(server);
+    return ResolverLines{unit_for_resolved(server), kResolvedUnit};
 }
 
 // -- The others --
 
-Attempt<std::string> lines_for_dnsmasq(const NameServer& server) {
-    const char* file = "/etc/dnsmasq.d/grapevine.conf";
-    const char* unit = "dnsmasq";
-    if (host_has("/run/NetworkManager/dnsmasq.pid")) {
-        file = "/etc/NetworkManager/dnsmasq.d/grapevine.conf";
-        unit = "NetworkManager";
+Attempt<ResolverLines> lines_for_dnsmasq(const NameServer& server) {
+    ResolverFile file = kDnsmasqFile;
+    if (host_has(kManagedDnsmasqRuns)) {
+        file = kManagedDnsmasqFile;
     } else if (host_has("/etc/dnsmasq.conf") && !host_has("/etc/dnsmasq.d")) {
-        file = "the end of /etc/dnsmasq.conf";
+        file.path = {};
     }
-    std::string text = fmt::format("# dnsmasq: {}\n# Then: systemctl restart {}\n", file, unit);
+    std::string text =
+        fmt::format("# dnsmasq: {}\n# Then: systemctl restart {}\n",
+                    file.path.empty() ? "the end of /etc/dnsmasq.conf" : file.path, file.unit);
     for (const std::string& domain : server.domains) {
         text += fmt::format("server=/{0}/{1}#{2}\nrebind-domain-ok=/{0}/\n", domain,
                             ip_to_string(server.address), server.address.port);
     }
-    return text;
+    return ResolverLines{text, file};
 }
 
-Attempt<std::string> lines_for_unbound(const NameServer& server) {
-    const char* file = "/etc/unbound/unbound.conf.d/grapevine.conf";
+Attempt<ResolverLines> lines_for_unbound(const NameServer& server) {
+    ResolverFile file = kUnboundFile;
     if (!host_has("/etc/unbound/unbound.conf.d") && host_has("/etc/unbound/unbound.conf")) {
-        file = host_has("/etc/unbound/conf.d") ? "/etc/unbound/conf.d/grapevine.conf"
-                                               : "the end of /etc/unbound/unbound.conf";
+        file = host_has("/etc/unbound/conf.d") ? kOtherUnboundFile : ResolverFile();
     }
-    std::string text = fmt::format(R"(# unbound: {}
+    std::string text =
+        fmt::format(R"(# unbound: {}
 # Then: systemctl restart unbound
 server:
     do-not-query-localhost: no
     # Otherwise unbound avoids a daemon that was stopped for up to 15 more minutes.
     infra-host-ttl: 2
 )",
-                                   file);
+                    file.path.empty() ? "the end of /etc/unbound/unbound.conf" : file.path);
     // The local zone opens a domain below one that unbound answers itself, such as home.arpa.
     for (const std::string& domain : server.domains) {
         text += fmt::format(R"(server:
@@ -192,13 +186,15 @@ stub-zone:
 )",
                             domain, ip_to_string(server.address), server.address.port);
     }
-    return text;
+    return ResolverLines{text, file};
 }
 
+namespace {
+
 /// Containers cannot reach the loopback of their host, and need a server for all names on port 53.
-Attempt<std::string> lines_for_docker(const NameServer& /*server*/) {
+Attempt<ResolverLines> lines_for_docker(const NameServer& /*server*/) {
     const Endpoint usual = Endpoint::v4(172, 17, 0, 1, 0);
-    return fmt::format(
+    return ResolverLines{fmt::format(
         R"(# Docker: let the resolver of this host also listen on the bridge. Add to its file:
 #   systemd-resolved   DNSStubListenerExtra={0}
 #   dnsmasq            listen-address=127.0.0.1,{0}
@@ -207,13 +203,13 @@ Attempt<std::string> lines_for_docker(const NameServer& /*server*/) {
 # Add this key to /etc/docker/daemon.json. Then: systemctl restart docker
 {{"dns": ["{0}"]}}
 )",
-        ip_to_string(daemon::first_address_of("docker0").value_or(usual)));
+        ip_to_string(daemon::first_address_of("docker0").value_or(usual)))};
 }
 
 struct KnownResolver {
     std::string_view name;
     const char* sign;  ///< Exists on a host that has it.
-    Attempt<std::string> (*lines)(const NameServer&);
+    Attempt<ResolverLines> (*lines)(const NameServer&);
 };
 constexpr KnownResolver kKnownResolvers[] = {
     {"systemd-resolved", kResolvedRuns, lines_for_resolved},
@@ -236,13 +232,13 @@ struct DnsSetup : Command {
         for (const KnownResolver& known : kKnownResolvers) {
             const bool is_wanted =
                 resolver->empty() ? host_has(known.sign) : known.name == *resolver;
-            if (is_wanted) parts.push_back(GV_TRY(known.lines(server)));
+            if (is_wanted) parts.push_back(GV_TRY(known.lines(server)).text);
         }
         if (parts.empty()) {
             console.err << "This host has none of these resolvers, and /etc/resolv.conf cannot "
                            "pass on one domain. Install one of them.\n";
             for (const KnownResolver& known : kKnownResolvers)
-                parts.push_back(GV_TRY(known.lines(server)));
+                parts.push_back(GV_TRY(known.lines(server)).text);
         }
         for (const std::string& part : parts)
             console.out << (&part == &parts.front() ? "" : "\n") << part;
@@ -285,8 +281,9 @@ private:
         const json::value facts = GV_TRY(find_facts());
         const auto address = Endpoint::parse(text_at(facts, "dns"));
         if (!address) {
-            return fail(ExitCode::failed, "the daemon does not serve DNS",
-                        "set dns.bind = \"127.0.0.1:8600\", and restart it");
+            return fail(
+                ExitCode::failed, "the daemon does not serve DNS",
+                "run 'grapevine dns enable'; or set dns.bind = \"127.0.0.1:8600\", and restart it");
         }
         NameServer server{*address, {}};
         for (const json::value& domain : items_at(facts, "dns_domains"))
@@ -299,7 +296,8 @@ private:
 
 void add_dns(Commands& commands) {
     Commands family = commands.add_family("dns", "Names of services and members.");
-    family.add<DnsSetup>("setup", "Print the lines that make this host's resolver ask the daemon.",
+    add_dns_switches(family);
+    family.add<DnsSetup>("setup", "Only print the lines that make a resolver ask the daemon.",
                          R"(Examples:
   grapevine dns setup
   grapevine dns setup dnsmasq > /etc/dnsmasq.d/grapevine.conf)");

@@ -23,6 +23,20 @@ std::string conditions_text(const json::value& info, const Paint& paint) {
     return text;
 }
 
+std::string settings_table(const json::value& info, const Paint& paint) {
+    Table table({{"OVERLAY"}, {"SETTING"}, {"FROM"}, {"VALUE", {}, kFlowing}});
+    bool has_any = false;
+    for (const json::value& overlay : items_at(info, "overlays")) {
+        for (const json::value& setting : items_at(overlay, "settings")) {
+            const std::string value = safe_text(text_at(setting, "value"));
+            table.add({safe_text(text_at(overlay, "name")), safe_text(text_at(setting, "name")),
+                       safe_text(text_at(setting, "source")), value.empty() ? "not shown" : value});
+            has_any = true;
+        }
+    }
+    return has_any ? "\n" + table.render(paint) : "";
+}
+
 std::string info_page(const json::value& info, const Paint& paint) {
     std::string page =
         fmt::format("{} runs grapevine {} for {}, with {} of memory, {}\n",
@@ -36,11 +50,13 @@ std::string info_page(const json::value& info, const Paint& paint) {
     const std::string file = safe_text(text_at(info, "config_file"));
     page += fmt::format("state in {}, {}\n", safe_text(text_at(info, "state_folder")),
                         file.empty() ? "no configuration file" : "configured by " + file);
+    if (const std::string dns = text_at(info, "dns_address"); !dns.empty())
+        page += fmt::format("DNS on {}\n", safe_text(dns));
     page += conditions_text(info, paint);
     if (items_at(info, "overlays").empty()) {
-        return page + "in no overlay; create one: grapevine overlay create NAME\n";
+        return page + "in no overlay; create one: grapevine init NAME\n";
     }
-    page += "\n" + overlays_table(info, paint);
+    page += "\n" + overlays_table(info, paint) + settings_table(info, paint);
     for (const json::value& overlay : items_at(info, "overlays")) {
         const std::string label = text_at(overlay, "zone_label");
         if (!label.empty() && text_at(overlay, "state") == "running" &&
@@ -76,10 +92,14 @@ struct Info : DaemonCommand {
 }  // namespace
 
 void add_info(Commands& commands) {
-    commands.add<Info>("info", "Show the daemon and its overlays.", R"(Examples:
+    commands.add<Info>("info", "Show the daemon, its overlays, and where their settings come from.",
+                       R"(Examples:
   grapevine info
   grapevine info --json --url https://web-1:9470 --ca ca.pem
-  grapevine info --retry 10s                       wait for a daemon that is starting)");
+  grapevine info --retry 10s                       wait for a daemon that is starting
+
+A setting is `stored` by init, join or `overlay change`, or it comes from the `configuration` of the
+daemon, or an operator has set it for the whole `overlay`. The others have their defaults.)");
 }
 
 }  // namespace grapevine::cli

@@ -1,3 +1,5 @@
+#include "cli/commands/invite.hpp"
+
 #include <algorithm>
 #include <fmt/ranges.h>
 
@@ -6,79 +8,55 @@
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/ruling.hpp"
+#include "daemon/settings/config_values.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "runtime/os_random.hpp"
 
 namespace grapevine::cli {
 namespace {
 
-struct Invite : OverlayCommand {
-    using OverlayCommand::OverlayCommand;
+class Inviter {
+public:
+    Inviter(Remote& remote, const Console& console, const InvitationOrder& order)
+        : remote_(remote), console_(console), order_(order) {}
 
-    ListOption seeds{this, "--seed HOST:PORT",
-                     "Addresses to put into the token instead of ours. May be repeated."};
-    TextOption role{this, "--role NAME", "With admission: the role of the new host. Default: any.",
-                    NotEmpty{}};
-    TextOption names{this, "--name PATTERN",
-                     "With admission: the name that it must have; * stands for any text.",
-                     NotEmpty{}};
-    DurationOption expires{this,
-                           "--expires",
-                           "With admission: how long the token is valid.",
-                           {.preset = "1h", .min = "1s"}};
-    NumberOption uses{this, "--uses N",
-                      "With admission: how many hosts each sponsor lets in. Default: 1.",
-                      Range{1, 1e9}};
-    ListOption sponsors{
-        this, "--sponsor HOST",
-        "With admission: a member that checks the token, up to 3. Default: this host.", NotEmpty{}};
-    OperatorFile key_file{this};
-
-    Attempt<void> run() override {
+    Attempt<json::object> invite() {
         json::object wanted;
-        if (!seeds->empty()) wanted["seeds"] = GV_TRY(checked_seeds(*seeds));
-        json::value answer = GV_TRY(remote.send("POST", "/invite", wanted));
+        if (!order_.seeds.empty()) wanted["seeds"] = GV_TRY(checked_seeds(order_.seeds));
+        const json::value answer = GV_TRY(remote_.send("POST", "/invite", wanted));
         // Daemons before 0.4.0 have no admission.
-        const auto view = remote.get("/admission");
+        const auto view = remote_.get("/admission");
         if (!view && view.error().code != ExitCode::not_found) return std::unexpected(view.error());
-        if (view && text_at(*view, "mode") != "off") {
-            answer = GV_TRY(with_ticket(text_at(answer, "token"), *view));
-        } else if (!role->empty() || !names->empty() || expires.is_given() || *uses > 0 ||
-                   !sponsors->empty()) {
-            return fail(ExitCode::failed,
-                        "without admission, an invitation has no role and does not expire",
-                        "leave these flags out, or switch it on: grapevine admission --help");
-        }
-        if (!*is_json && console.is_out_terminal) {
-            console.err
-                << "on the other host: grapevine join TOKEN, or grapevine agent --join TOKEN\n"
-                   "the token contains the overlay's key: treat it like a password\n";
-        }
-        return print(answer, [](const json::value& invitation, const Paint&) {
-            return text_at(invitation, "token") + "\n";
-        });
+        if (view && text_at(*view, "mode") != "off")
+            return with_ticket(text_at(answer, "token"), *view);
+        if (!order_.needs_admission)
+            return answer.is_object() ? answer.get_object() : json::object();
+        return fail(ExitCode::failed,
+                    "without admission, an invitation has no role and does not expire",
+                    "leave these flags out, or switch it on: grapevine admission --help");
     }
 
 private:
     /// The secret of the ticket is made here, so that no sponsor has it.
-    Attempt<json::value> with_ticket(const std::string& token, const json::value& view) {
+    Attempt<json::object> with_ticket(const std::string& token, const json::value& view) {
         daemon::Invitation invitation = GV_TRY(attempt(daemon::parse_invitation(token)));
-        const auto key = GV_TRY(find_operator_key(remote, *key_file, console));
+        const auto key = GV_TRY(find_operator_key(remote_, order_.key_file, console_));
         if (std::ranges::count(invitation.operators, key.public_key) == 0)
             return fail(ExitCode::failed, "this key is not an operator of the overlay",
                         "give the key of one with --operator-key FILE");
         admission::Ticket terms = GV_TRY(terms_in(view));
         Texts named;
         for (const std::string& sponsor :
-             sponsors->empty() ? Texts{text_at(view, "self")} : *sponsors) {
-            const json::value member = GV_TRY(remote.get("/members/" + percent_encoded(sponsor)));
+             order_.sponsors.empty() ? Texts{text_at(view, "self")} : order_.sponsors) {
+            const json::value member = GV_TRY(remote_.get("/members/" + percent_encoded(sponsor)));
             terms.sponsors.push_back(GV_TRY(key_of_sponsor(view, member)));
             named.push_back(name_of(member));
             if (text_at(member, "status") != "alive")
-                console.err << fmt::format("warning: the sponsor {} is not running\n",
-                                           name_of(member));
+                console_.err << fmt::format("warning: the sponsor {} is not running\n",
+                                            name_of(member));
             for (const json::value& address : items_at(member, "addresses")) {
-                if (seeds->empty() && std::ranges::count(invitation.seeds, text_of(address)) == 0)
+                if (order_.seeds.empty() &&
+                    std::ranges::count(invitation.seeds, text_of(address)) == 0)
                     invitation.seeds.push_back(text_of(address));
             }
         }
@@ -88,34 +66,31 @@ private:
                                          invitation.overlay, terms, seed);
         invitation.ticket = to_text(secret);
         // Daemons before 0.5.0 have no register.
-        const auto entered = remote.send("POST", "/admission/invitations",
-                                         json::object{{"ticket", to_text(secret.ticket)}});
+        const auto entered = remote_.send("POST", "/admission/invitations",
+                                          json::object{{"ticket", to_text(secret.ticket)}});
         if (!entered && entered.error().code != ExitCode::not_found)
             return std::unexpected(entered.error());
         const std::string id = admission::invitation_id(secret.ticket.key);
-        if (!*is_json) {
-            console.err << fmt::format(
-                "for {}, {} will admit {} with the role {}\nits id: {}\n", expires.text(),
-                fmt::join(named, " and "),
-                fmt::format("{} host{}{}", terms.uses, terms.uses > 1 ? "s" : "",
-                            named.size() > 1 ? " each" : ""),
-                safe_text(terms.role), id);
-        }
+        const std::string words = fmt::format(
+            "for {}, {} will admit {} host{}{} with the role {}",
+            daemon::format_duration_ms(order_.life_ms), fmt::join(named, " and "), terms.uses,
+            terms.uses > 1 ? "s" : "", named.size() > 1 ? " each" : "", safe_text(terms.role));
         if (text_at(view, "mode") == "report")
-            console.err << "warning: until admission is enforced, the key in this token lets every "
-                           "host in\n";
+            console_.err << "warning: until admission is enforced, the key in this invitation lets "
+                            "every host in\n";
         return json::object{{"token", format_invitation(invitation)},
                             {"id", id},
+                            {"terms", words},
                             {"expires_at_ms", terms.expires_ms}};
     }
 
     [[nodiscard]] Attempt<admission::Ticket> terms_in(const json::value& view) const {
         admission::Ticket terms;
-        if (!role->empty()) terms.role = *role;
-        if (!names->empty()) terms.names = *names;
+        if (!order_.role.empty()) terms.role = order_.role;
+        if (!order_.names.empty()) terms.names = order_.names;
         terms.issued_ms = number_at(view, "now_ms");
-        terms.expires_ms = terms.issued_ms + expires.ms();
-        terms.uses = static_cast<std::uint32_t>(std::max<std::uint64_t>(*uses, 1));
+        terms.expires_ms = terms.issued_ms + order_.life_ms;
+        terms.uses = static_cast<std::uint32_t>(std::max<std::uint64_t>(order_.uses, 1));
         terms.mode_epoch = static_cast<std::uint64_t>(number_at(view, "epoch"));
         const auto is_its_role = [&](const json::value& each) {
             return text_at(each, "name") == terms.role;
@@ -129,7 +104,7 @@ private:
         std::string example = terms.names;
         std::ranges::replace(example, '*', 'a');
         GV_TRY_VOID(attempt(daemon::check_member_name(example), ExitCode::usage));
-        if (sponsors->size() <= kSponsorsMax) return terms;
+        if (order_.sponsors.size() <= kSponsorsMax) return terms;
         return fail(ExitCode::usage,
                     fmt::format("an invitation has at most {} sponsors", kSponsorsMax),
                     "give fewer: one that answers is enough");
@@ -145,17 +120,67 @@ private:
                     fmt::format("{} is not admitted, so it cannot let others in", name_of(member)),
                     "run 'grapevine admit' for it, or name another host with --sponsor");
     }
+
+    Remote& remote_;
+    const Console& console_;
+    const InvitationOrder& order_;
+};
+
+struct Invite : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    ListOption seeds{this, "--seed HOST:PORT",
+                     "Addresses to put into the invitation instead of ours. May be repeated."};
+    TextOption role{this, "--role NAME", "With admission: the role of the new host. Default: any.",
+                    NotEmpty{}};
+    TextOption names{this, "--name PATTERN",
+                     "With admission: the name that it must have; * stands for any text.",
+                     NotEmpty{}};
+    DurationOption expires{
+        this, "--expires", "With admission: how long it is valid.", {.preset = "1h", .min = "1s"}};
+    NumberOption uses{this, "--uses N",
+                      "With admission: how many hosts each sponsor lets in. Default: 1.",
+                      Range{1, 1e9}};
+    ListOption sponsors{this, "--sponsor HOST",
+                        "With admission: a member that checks it, up to 3. Default: this host.",
+                        NotEmpty{}};
+    OperatorFile key_file{this};
+
+    Attempt<void> run() override {
+        const bool has_terms = !role->empty() || !names->empty() || expires.is_given() ||
+                               *uses > 0 || !sponsors->empty();
+        const json::value answer = GV_TRY(make_invitation(
+            remote, console,
+            {*seeds, *role, *names, expires.ms(), *uses, *sponsors, *key_file, has_terms}));
+        if (!*is_json && !text_at(answer, "terms").empty()) {
+            console.err << fmt::format("{}\nits id: {}\n", text_at(answer, "terms"),
+                                       text_at(answer, "id"));
+        }
+        if (!*is_json && console.is_out_terminal) {
+            console.err << "on the other host: grapevine join INVITATION\n"
+                           "the invitation contains the overlay's key: treat it like a password\n";
+        }
+        return print(answer, [](const json::value& invitation, const Paint&) {
+            return text_at(invitation, "token") + "\n";
+        });
+    }
 };
 
 }  // namespace
 
+Attempt<json::object> make_invitation(Remote& remote, const Console& console,
+                                      const InvitationOrder& order) {
+    return Inviter(remote, console, order).invite();
+}
+
 void add_invite(Commands& commands) {
-    commands.add<Invite>("invite", "Print a token with which another host can join.", R"(Examples:
-  grapevine invite                                 then, on the other host: grapevine join TOKEN
+    commands.add<Invite>("invite", "Print an invitation with which another host can join.",
+                         R"(Examples:
+  grapevine invite                                 for `grapevine join` on the other host
   grapevine invite --seed gateway.example:9471     an address that the other host can reach
   grapevine invite --role web --uses 500 --expires 30d --sponsor seed-1 --sponsor seed-2
 
-The token contains the overlay's key: treat it like a password. With `grapevine admission` it
+The invitation contains the overlay's key: treat it like a password. With `grapevine admission` it
 expires, and needs the key of an operator.)");
 }
 

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/text.hpp"
+#include "cli/commands/dns.hpp"
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
 #include "daemon/settings/invitation.hpp"
@@ -35,19 +36,45 @@ Attempt<void> check_admission(Remote& remote, const std::string& overlay) {
                 text_at(*view, "cure"));
 }
 
+/// No seed answers such a host.
+bool is_evicted(Remote& remote, const std::string& overlay) {
+    const json::value view = remote.get("/v1/overlays/" + percent_encoded(overlay) + "/admission")
+                                 .value_or(json::value());
+    return std::ranges::any_of(items_at(view, "hosts"), [&](const json::value& host) {
+        return text_at(host, "id") == text_at(view, "self") && text_at(host, "status") == "evicted";
+    });
+}
+
+/// This host announces only IPv6, and all seeds are addresses of IPv4.
+bool has_other_family(const json::value& overlay, const json::array& seeds) {
+    const auto is_v4 = [](const json::value& text) {
+        const auto address = Endpoint::parse(text_of(text));
+        return address && address->is_v4();
+    };
+    return std::ranges::all_of(seeds, is_v4) &&
+           std::ranges::none_of(items_at(overlay, "advertise"), is_v4);
+}
+
 struct Join : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    ListOption targets{this, "target TOKEN|SEED",
-                       "A token of `grapevine invite` (- reads it from standard input), or "
+    ListOption targets{this, "target INVITATION|SEED",
+                       "What `grapevine invite` has printed (- reads it from standard input), or "
                        "HOST[:PORT] of members.",
                        kRequired};
     Deadline timeout{this,
                      "--wait",
                      "How long to wait for the answer of a seed; 0s does not wait.",
                      {.preset = "5s", .min = "0s", .max = "1h", .bare_unit = "s"}};
+    Flag has_dns{this, "--dns", "Let the programs of this host find services by name."};
 
     Attempt<void> run() override {
+        GV_TRY_VOID(join());
+        return *has_dns ? enable_dns_too(remote, console) : Attempt<void>();
+    }
+
+private:
+    Attempt<void> join() {
         if (*targets == Texts{"-"})
             return accept(GV_TRY(read_text("-", daemon::kInvitationBytesMax, console)));
         const auto is_token = [](const std::string& text) {
@@ -58,9 +85,9 @@ struct Join : OverlayCommand {
         };
         if (std::ranges::count_if(*targets, daemon::looks_like_invitation) > 1) {
             return fail(ExitCode::usage, "there is more than one invitation",
-                        "give one token, or seeds as HOST:PORT");
+                        "give one, or seeds as HOST:PORT");
         }
-        // The shell splits a token that was wrapped.
+        // The shell splits an invitation that was wrapped.
         if (std::ranges::any_of(*targets, is_token))
             return accept(fmt::format("{}", fmt::join(*targets, " ")));
         const json::array seeds = GV_TRY(checked_seeds(*targets));
@@ -70,15 +97,32 @@ struct Join : OverlayCommand {
         return print(answer);
     }
 
-private:
+    /// Of a host that has been given an invitation before, whose seeds may be gone by now.
+    bool is_member_with_company(const std::string& token) {
+        const auto invitation = daemon::parse_invitation(token);
+        if (!invitation) return false;
+        const auto overlay = remote.get("/v1/overlays/" + percent_encoded(invitation->overlay));
+        return overlay && number_at(*overlay, "members_alive") > 1 &&
+               check_admission(remote, invitation->overlay);
+    }
+
     Attempt<void> accept(const std::string& token) {
-        const json::value joined =
-            GV_TRY(remote.send("POST", "/v1/join", json::object{{"token", token}}));
+        const bool was_member = is_member_with_company(token);
+        auto sent = remote.send("POST", "/v1/join", json::object{{"token", token}});
+        // That is the name of the field in the API.
+        if (constexpr std::string_view kField = "token: ";
+            !sent && sent.error().message.starts_with(kField))
+            sent.error().message.erase(0, kField.size());
+        const json::value joined = GV_TRY(std::move(sent));
         // Before the wait, because the overlay stays if no seed answers.
         console.err << shared_files_note(joined);
         if (const auto invitation = daemon::parse_invitation(token)) {
             const json::array seeds(invitation->seeds.begin(), invitation->seeds.end());
-            GV_TRY_VOID(await_answer(invitation->overlay, seeds));
+            const Attempt<void> answered = await_answer(invitation->overlay, seeds);
+            if (!answered && !(was_member && is_member_with_company(token))) return answered;
+            if (!answered)
+                console.err
+                    << "warning: this host is a member, but no seed of this invitation answers\n";
         }
         return print(joined, [](const json::value& overlay, const Paint&) {
             return fmt::format(
@@ -111,7 +155,14 @@ private:
             }
             if (texts.empty()) return {};  // A daemon of version 0.1.0 does not report on seeds.
             if (clock.now() >= end) {
-                if (has_answer) GV_TRY_VOID(check_admission(remote, name));
+                if (has_answer || is_evicted(remote, name))
+                    GV_TRY_VOID(check_admission(remote, name));
+                if (has_other_family(overlay, seeds)) {
+                    cures = {
+                        fmt::format("this host has only IPv6, so run 'grapevine overlay change {} "
+                                    "--bind [::]:9471' on a seed, and invite it again",
+                                    name)};
+                }
                 cures.emplace_back("the daemon keeps the seeds and continues to try them");
                 return fail(ExitCode::failed, fmt::format("not joined: {}", fmt::join(texts, "; ")),
                             fmt::format("{}", fmt::join(cures, "; ")));
@@ -146,15 +197,16 @@ struct Rejoin : OverlayCommand {
 
 void add_join(Commands& commands) {
     commands.add<Join>("join", "Accept an invitation, or contact seeds.", R"(Examples:
-  grapevine join gv1.ABCD...                       from `grapevine invite` on a member
+  grapevine join gv2.ABCD... --dns                 from `grapevine init` or `grapevine invite`
   grapevine join web-1:9471 web-2:9471 --overlay demo
-  ssh web-1 grapevine invite | grapevine join -    keeps the token out of the shell's history
+  ssh web-1 grapevine invite | grapevine join -    keeps it out of the shell's history
 
 If no seed answers, the command fails and says why. The daemon continues to try them.)");
     commands.add<Leave>("leave", "Leave an overlay, and keep its definition.", R"(Examples:
   grapevine leave --overlay demo
 
-The host returns with `grapevine rejoin`, and when its daemon starts again.)");
+The host returns with `grapevine rejoin`, and when its daemon starts again. To stay out, use
+`grapevine retire --self`.)");
     commands.add<Rejoin>("rejoin", "Return to an overlay that this host has left.", R"(Examples:
   grapevine rejoin --overlay demo
 

@@ -1,10 +1,13 @@
 #include <boost/json/parse.hpp>
 #include <filesystem>
 
+#include "cli/commands/dns.hpp"
+#include "cli/commands/invite.hpp"
 #include "cli/commands/pages.hpp"
 #include "cli/config_flags.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/ruling.hpp"
+#include "daemon/settings/common_settings.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -19,7 +22,7 @@ std::string overlay_page(const json::value& overlay, const Paint& paint) {
     const auto add_fields = [](const json::value& from, Table& to) {
         if (!from.is_object()) return;
         for (const auto& [name, value] : from.get_object()) {
-            if (name == "counters" || name == "seed_reports") continue;
+            if (name == "counters" || name == "seed_reports" || name == "settings") continue;
             to.add({safe_text(std::string(name)), safe_text(text_of(value))});
         }
     };
@@ -112,7 +115,15 @@ struct OverlayChange : OverlaySettingsCommand {
             return fail(ExitCode::usage, "there is nothing to change",
                         "give a setting; see: grapevine overlay change --help");
         }
-        return print_overlay(GV_TRY(remote.send("PATCH", path(), wanted)));
+        const json::value changed = GV_TRY(remote.send("PATCH", path(), wanted));
+        for (const daemon::Key& key : control::overlay_settings()) {
+            if (!key.is_common || !wanted.contains(key.json_name())) continue;
+            console.err << fmt::format(
+                "{0} must be equal on all members; to set it for all: grapevine config propose "
+                "{0}=VALUE\n",
+                key.last_name());
+        }
+        return print_overlay(changed);
     }
 };
 
@@ -141,7 +152,7 @@ struct OverlayCreate : OverlaySettingsCommand {
         return print_overlay(overlay);
     }
 
-private:
+protected:
     /// Admits the first member.
     Attempt<void> found(const json::value& overlay, const std::string& file) {
         using Action = control::AdmissionOrder::Action;
@@ -173,6 +184,114 @@ private:
     }
 };
 
+struct Init : OverlayCreate {
+    using OverlayCreate::OverlayCreate;
+
+    Flag has_dns{this, "--dns", "Let the programs of this host find services by name."};
+    NumberOption uses{this, "--uses N", "How many hosts the invitation admits.", Preset{10},
+                      Range{1, 1e9}};
+    DurationOption expires{
+        this, "--expires", "How long the invitation is valid.", {.preset = "1h", .min = "1s"}};
+
+    Attempt<void> run() override {
+        GV_TRY_VOID(check_name());
+        auto overlay = remote.get(path());
+        if (!overlay && overlay.error().code != ExitCode::not_found)
+            return std::unexpected(overlay.error());
+        const bool is_new = !overlay || is_only_settings(*overlay);
+        if (is_new) {
+            overlay = GV_TRY(create());
+        } else if (!GV_TRY(given_settings()).empty()) {
+            console.err
+                << "warning: the overlay exists, so its settings stay; to change them: grapevine "
+                   "overlay change, or grapevine config propose\n";
+        }
+        const std::string file =
+            operator_file->empty() ? existing_operator_file(*name, console) : *operator_file;
+        Connection named = connection;
+        named.overlay = *name;
+        Remote made(named, console);
+        const json::value admission = GV_TRY(made.get("/admission"));
+        // Also after a first attempt that was interrupted.
+        if (!file.empty() && text_at(admission, "mode") == "enforce" &&
+            number_at(admission, "epoch") == 0 && items_at(*overlay, "seeds").empty())
+            GV_TRY_VOID(found(*overlay, file));
+        if (is_new) GV_TRY_VOID(decide_common_settings(made, file));
+        GV_TRY_VOID(show(made, is_new, file, text_at(admission, "mode") != "off"));
+        return *has_dns ? enable_dns_too(remote, console) : Attempt<void>();
+    }
+
+private:
+    /// A table without keys has made the daemon run it, and no other host has joined.
+    static bool is_only_settings(const json::value& overlay) {
+        return text_at(overlay, "origin") == "file" && items_at(overlay, "operators").empty() &&
+               items_at(overlay, "seeds").empty() && number_at(overlay, "members_alive") == 1;
+    }
+
+    Attempt<json::value> create() {
+        json::object wanted = GV_TRY(given_settings());
+        for (const char* const key : {"keys", "seeds", "operators", "ticket", "admission"}) {
+            if (!wanted.contains(key)) continue;
+            return fail(ExitCode::usage, fmt::format("init sets '{}' by itself", key),
+                        "leave that flag out, or use 'grapevine overlay create'");
+        }
+        wanted["name"] = *name;
+        wanted["admission"] = "required";
+        if (GV_TRY(name_operator(wanted)).empty()) {
+            return fail(ExitCode::failed, "there is no home folder for the operator's key",
+                        "name a file for it with --operator-key FILE");
+        }
+        const json::value overlay = GV_TRY(remote.send("POST", "/v1/overlays", wanted));
+        console.err << shared_files_note(overlay);
+        return overlay;
+    }
+
+    /// So that they reach every host, also one whose invitation has lost its first part.
+    Attempt<void> decide_common_settings(Remote& made, const std::string& file) const {
+        json::object common;
+        for (const auto& [key_name, texts] : *settings) {
+            const std::string setting(daemon::find_key(key_name)->last_name());
+            if (!texts.empty() && daemon::has_common_setting({{setting, ""}}))
+                common[setting] = texts.back();
+        }
+        if (common.empty()) return {};
+        GV_TRY(decide(made, "POST", "/config", {{"settings", common}}, file,
+                      daemon::Decision::Kind::common));
+        return {};
+    }
+
+    Attempt<void> show(Remote& made, bool is_new, const std::string& file, bool has_admission) {
+        json::object answer{{"overlay", *name}, {"is_new", is_new}};
+        console.err << (is_new ? fmt::format("created the overlay {}\n", *name)
+                               : fmt::format("this host is in the overlay {} already\n", *name));
+        if (has_admission && file.empty()) {
+            console.err << "to add hosts, run 'grapevine invite' with the operator's key\n";
+            return print(answer);
+        }
+        const json::object invitation = GV_TRY(make_invitation(
+            made, console, {.life_ms = expires.ms(), .uses = *uses, .key_file = file}));
+        if (has_admission) {
+            answer["operator_key_file"] = file;
+            console.err << fmt::format(
+                "the operator's key is in {}\n"
+                "back that file up: you need it to invite and evict hosts, and it is the only "
+                "copy\n"
+                "{}; run on each of them:\n",
+                file, text_at(invitation, "terms"));
+        } else {
+            console.err << "warning: it has no admission, so this invitation does not expire\n";
+        }
+        answer["invitation"] = invitation;
+        GV_TRY_VOID(print(answer, [this](const json::value& done, const Paint&) {
+            return fmt::format("grapevine join {}{}\n",
+                               text_at(value_at(done, "invitation"), "token"),
+                               *has_dns ? " --dns" : "");
+        }));
+        console.out.flush();
+        return {};
+    }
+};
+
 }  // namespace
 
 std::string overlays_table(const json::value& answer, const Paint& paint) {
@@ -198,6 +317,16 @@ std::string shared_files_note(const json::value& overlay) {
         "the services of these files are published in {} too:\n{}to keep one out of it, add "
         "overlays = [\"NAME\"] to its file, and run: grapevine reload\n",
         safe_text(text_at(overlay, "name")), paths);
+}
+
+void add_init(Commands& commands) {
+    commands.add<Init>("init", "Begin an overlay, and print the command for the other hosts.",
+                       R"(Examples:
+  grapevine init prod --dns
+  grapevine init prod --zone-label dc --uses 50
+
+The overlay has admission, so you can evict its hosts. If it exists already, the command only prints
+a new invitation.)");
 }
 
 void add_overlay(Commands& commands) {

@@ -74,5 +74,9 @@ void add_service_unit(Commands& family);
 void add_service_run(Commands& family);
 /// `grapevine service import`.
 void add_service_import(Commands& family);
+/// The services that have available instances on this host, and on no other.
+Attempt<Texts> services_only_here(Remote& remote);
+/// Drains all instances of this host in one overlay, and waits for their readers.
+Attempt<void> drain_host(const Connection& named, const Console& console, std::int64_t wait_ms);
 
 }  // namespace grapevine::cli

@@ -263,6 +263,35 @@ struct ServiceRestore : ServiceMaintenance {
 
 }  // namespace
 
+Attempt<Texts> services_only_here(Remote& remote) {
+    std::map<std::string, std::int64_t> available;
+    for (const json::value& own : own_instances(GV_TRY(remote.get("/local-services")))) {
+        const auto status = control::parse_service_status(text_at(own, "status"));
+        if (status && is_available(*status)) ++available[text_at(value_at(own, "service"), "name")];
+    }
+    Texts names;
+    const json::value status = GV_TRY(remote.get("/status"));
+    for (const json::value& tally : items_at(status, "services")) {
+        const auto own = available.find(text_at(tally, "name"));
+        if (own != available.end() && number_at(tally, "available") <= own->second)
+            names.push_back(safe_text(own->first));
+    }
+    return names;
+}
+
+Attempt<void> drain_host(const Connection& named, const Console& console, std::int64_t wait_ms) {
+    Remote asked(named, console);
+    GV_TRY(asked.send("PUT", "/maintenance", json::object{{"reason", "the host is retired"}}));
+    std::set<std::string> names;
+    for (const json::value& each : own_instances(GV_TRY(asked.get("/local-services"))))
+        names.insert(text_at(value_at(each, "service"), "name"));
+    std::vector<AwaitedList> lists;
+    for (const std::string& name : names) lists.push_back({named, name, {.is_drain = true}});
+    await_all_readers(lists, console, wait_ms, Progress::shown);
+    for (const AwaitedList& one : lists) GV_TRY_VOID(check_confirmed(one.answer, console));
+    return {};
+}
+
 void add_service_drain(Commands& family) {
     family.add<ServiceDrain>("drain", "Take an instance, or this host, out of all lists.",
                              R"(Examples:

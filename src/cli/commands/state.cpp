@@ -311,7 +311,8 @@ private:
 
 void add_state(Commands& commands) {
     Commands family =
-        commands.add_family("state", "A map that the overlay shares; each member can write it.");
+        commands.add_family("state", "The key-value store of the overlay; also called kv.");
+    family.add_alias("kv");
     family.add<StateGet>("get", "Print the value of a key.", R"(Examples:
   grapevine state get color
   grapevine state get color --json | jq -r .version)");

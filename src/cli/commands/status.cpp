@@ -7,6 +7,7 @@
 #include "cli/status/history_view.hpp"
 #include "cli/status/report.hpp"
 #include "cli/status/report_view.hpp"
+#include "control/admission.hpp"
 #include "daemon/settings/config_values.hpp"
 
 // What is wrong, since when, and what happened before.
@@ -52,12 +53,19 @@ struct DismissCommand : OverlayCommand {
 struct RetireCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    ListOption names{this, "names NAME", "Of hosts or services; * stands for any text.", kRequired};
+    ListOption names{this, "names NAME", "Of hosts or services; * stands for any text."};
     Flag is_host{this, "--host", "They are hosts."};
     Flag is_service{this, "--service", "They are services."};
     Flag is_dry_run{this, "--dry-run", "Only say what would be retired."};
+    Flag is_self{this, "--self", "Drain this host, leave, and stay out after a restart.",
+                 Excludes{"names"}, Excludes{"--service"}};
+    Flag is_forced{this, "--force",
+                   "With --self: go on although requests may fail or writes may be lost."};
 
     Attempt<void> run() override {
+        if (*is_self) return retire_self();
+        if (names->empty())
+            return fail(ExitCode::usage, "names is required", "see: grapevine retire --help");
         json::object body{{"names", json::array(names->begin(), names->end())},
                           {"dry_run", *is_dry_run}};
         if (*is_host != *is_service) body["kind"] = *is_host ? "host" : "service";
@@ -77,6 +85,82 @@ struct RetireCommand : OverlayCommand {
     }
 
 private:
+    /// From all overlays, unless one is named. It leaves none before all are drained.
+    Attempt<void> retire_self() {
+        json::array overlays;
+        if (connection.overlay.empty()) {
+            overlays = items_at(GV_TRY(remote.get("/v1/overlays")), "overlays");
+        } else {
+            overlays.push_back(GV_TRY(remote.get("")));
+        }
+        json::array left;
+        std::vector<Connection> to_drain;
+        for (const json::value& overlay : overlays) {
+            if (text_at(overlay, "protocol") == "gossiperl") continue;
+            left.emplace_back(text_at(overlay, "name"));
+            Connection named = connection;
+            named.overlay = text_at(overlay, "name");
+            if (!GV_TRY(is_listed(named, overlay))) continue;
+            if (!*is_forced) GV_TRY_VOID(check_is_spare(named, overlay));
+            if (!*is_dry_run) to_drain.push_back(named);
+        }
+        for (const Connection& named : to_drain) GV_TRY_VOID(drain(named));
+        for (const json::value& name : *is_dry_run ? json::array() : left) {
+            GV_TRY(remote.send_bytes("POST", fmt::format("/v1/overlays/{}/leave-for-good",
+                                                         percent_encoded(text_of(name)))));
+        }
+        return print(json::object{{"overlays", left}},
+                     [this](const json::value& done, const Paint&) {
+                         const std::string all = safe_text(text_at(done, "overlays"));
+                         if (items_at(done, "overlays").empty())
+                             return std::string("this host is in no overlay\n");
+                         if (*is_dry_run)
+                             return fmt::format("would retire this host from {}\n", all);
+                         return fmt::format(
+                             "this host has retired from {}, also after a restart\n"
+                             "to return: grapevine rejoin && grapevine service restore\n",
+                             all);
+                     });
+    }
+
+    /// No member lists the instances of a host that has left, or is refused.
+    Attempt<bool> is_listed(const Connection& named, const json::value& overlay) {
+        if (text_at(overlay, "state") != "running") return false;
+        return text_at(GV_TRY(Remote(named, console).get("/admission")), "refusal").empty();
+    }
+
+    Attempt<void> check_is_spare(const Connection& named, const json::value& overlay) {
+        if (number_at(overlay, "members_alive") == 1 &&
+            number_at(overlay, "members_dead") + number_at(overlay, "members_suspect") > 0) {
+            return fail(
+                ExitCode::failed,
+                fmt::format("this host reaches no member of '{}', so only its disk may have its "
+                            "last writes",
+                            safe_text(named.overlay)),
+                fmt::format(
+                    "repair its link; or add --force, and run on another host: grapevine retire {}",
+                    safe_text(text_at(overlay, "member_name"))));
+        }
+        Remote asked(named, console);
+        const Texts last = GV_TRY(services_only_here(asked));
+        if (last.empty()) return {};
+        return fail(
+            ExitCode::failed,
+            fmt::format("no other host has an available instance of {}", control::some_of(last)),
+            "start one first; or add --force, and run on another host: grapevine retire --service "
+            "NAME");
+    }
+
+    Attempt<void> drain(const Connection& named) {
+        constexpr std::int64_t kWaitMs = 30'000;
+        Attempt<void> drained = drain_host(named, console, kWaitMs);
+        if (drained || drained.error().code != ExitCode::timed_out) return drained;
+        if (*is_forced) return {};
+        drained.error().message += "; this host is drained, and still a member";
+        drained.error().cure += "; then run the command again, or add --force";
+        return drained;
+    }
+
     /// Only a courtesy, so a daemon that cannot tell is no failure.
     void warn_of_readers(const json::array& services) {
         // Each question can wait for a silent host.
@@ -179,6 +263,7 @@ void add_status(Commands& commands) {
 The exit code is 0 if all is well, and 6 if there are problems.)");
     commands.add<RetireCommand>("retire", "Say that hosts or services are gone for good.",
                                 R"(Examples:
+  grapevine retire --self                          on a host that still runs
   grapevine retire db-1
   grapevine retire --host 'auto-*' --dry-run       those that still run are skipped
   grapevine retire --service old-shop

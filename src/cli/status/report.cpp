@@ -176,7 +176,7 @@ Attempt<json::value> report_on_daemon(Remote& remote) {
                     .severity = "warning",
                     .text = "this daemon is in no overlay",
                     .reason = "it knows no other host and no service",
-                    .cure = "run 'grapevine overlay create NAME' or 'grapevine join TOKEN'"}
+                    .cure = "run 'grapevine init NAME' or 'grapevine join INVITATION'"}
                 .to_json());
     }
     // Most causes of not being ready are conditions too; a start and a stop are not.

@@ -6,6 +6,7 @@
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
 #include "daemon/settings/address_rule.hpp"
+#include "daemon/settings/common_settings.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/protocol_settings.hpp"
 #include "runtime/log.hpp"
@@ -18,6 +19,8 @@ const std::string kOverlaysBucket = "overlays";
 const std::string kKeysBucket = "overlay-keys";
 /// Apart from the definitions, because releases before 0.4.0 refuse unknown settings.
 const std::string kAdmissionBucket = "overlay-admission";
+
+const std::string kRetiredBucket = "overlay-retired";
 
 storage::Batch one(const std::string& bucket, const std::string& key, std::optional<Bytes> value) {
     return {{{bucket, key, std::move(value)}}, storage::Durability::flush};
@@ -85,6 +88,7 @@ Outcome<void> Definitions::erase(const std::string& overlay) {
     GV_TRY_VOID(store_.apply(one(kKeysBucket, overlay, std::nullopt)));
     storage::Batch batch = one(kOverlaysBucket, overlay, std::nullopt);
     batch.writes.push_back({kAdmissionBucket, overlay, std::nullopt});
+    batch.writes.push_back({kRetiredBucket, overlay, std::nullopt});
     return store_.apply(batch);
 }
 
@@ -102,6 +106,28 @@ Outcome<std::string> Definitions::own_key(const std::string& overlay) {
 Outcome<bool> Definitions::has_ring(const std::string& overlay) {
     return has_rotated_ring(
         storage::load_overlay(GV_TRY(store_.list(storage::bucket_of(overlay)))));
+}
+
+Outcome<bool> Definitions::has_own_key(const std::string& overlay) {
+    return std::ranges::count(GV_TRY(store_.list(kKeysBucket)), overlay, &storage::Entry::key) > 0;
+}
+
+Outcome<bool> Definitions::has_keys(const std::string& overlay) {
+    std::vector<std::string> damaged;
+    const auto stored = GV_TRY(load(damaged));
+    if (std::ranges::count(stored, overlay, &control::OverlaySpec::name) > 0) return true;
+    return has_ring(overlay);
+}
+
+Outcome<std::set<std::string>> Definitions::retired() {
+    std::set<std::string> names;
+    for (const storage::Entry& entry : GV_TRY(store_.list(kRetiredBucket))) names.insert(entry.key);
+    return names;
+}
+
+Outcome<void> Definitions::set_retired(const std::string& overlay, bool is_retired) {
+    return store_.apply(
+        one(kRetiredBucket, overlay, is_retired ? std::optional(Bytes{1}) : std::nullopt));
 }
 
 bool has_rotated_ring(const storage::OverlayImage& image) {
@@ -139,6 +165,7 @@ overlay::Settings settings_of(const control::OverlaySpec& spec) {
     settings.is_admission_required = spec.admission == "required";
     if (spec.ticket) settings.ticket = admission::parse_ticket(*spec.ticket).value();
     settings.protocol = protocol_of(spec);
+    settings.common = describe_common_settings(spec);
     settings.member_name = *spec.member_name;
     for (const auto& [key, value] : *spec.labels) settings.labels.push_back({key, value});
     std::ranges::sort(settings.labels);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,8 +25,15 @@ public:
 
     /// The key for an overlay of the configuration file without keys; created at the first call.
     Outcome<std::string> own_key(const std::string& overlay);
+    Outcome<bool> has_own_key(const std::string& overlay);
     /// See `has_rotated_ring`.
     Outcome<bool> has_ring(const std::string& overlay);
+    /// Whether a table of this overlay needs no keys: it has a ring, or a stored definition.
+    Outcome<bool> has_keys(const std::string& overlay);
+
+    /// The overlays that this host has left for good.
+    Outcome<std::set<std::string>> retired();
+    Outcome<void> set_retired(const std::string& overlay, bool is_retired);
 
 private:
     StoreGate& store_;

@@ -37,6 +37,14 @@ control::Condition bridge_missing(const std::string& native, const std::string& 
         "correct the name in 'replaces', create that overlay, or delete 'replaces'"};
 }
 
+/// Drops the oldest seeds, so that `wanted` can be added.
+void make_room(std::optional<std::vector<std::string>>& held,
+               const std::vector<std::string>& wanted) {
+    if (!held || held->size() + wanted.size() <= kSeedsMax) return;
+    held->erase(held->begin(),
+                held->end() - static_cast<std::ptrdiff_t>(kSeedsMax - wanted.size()));
+}
+
 }  // namespace
 
 std::int64_t resident_bytes() {
@@ -362,7 +370,8 @@ void Host::add_seeds(const std::string& name, const std::vector<std::string>& se
     const auto kept = [&]() -> Outcome<void> {
         for (const std::string& seed : whole) GV_TRY_VOID(check_seed(seed));
         HostedOverlay* const entry = GV_TRY(overlays_.find_native(name));
-        std::vector<std::string> all = entry->spec.seeds.value_or(std::vector<std::string>{});
+        OverlayLayers next = entry->layers;
+        std::vector<std::string> all = next.base().seeds.value_or(std::vector<std::string>{});
         for (const std::string& seed : whole) {
             if (std::ranges::find(all, seed) == all.end()) all.push_back(seed);
         }
@@ -371,9 +380,10 @@ void Host::add_seeds(const std::string& name, const std::vector<std::string>& se
                           fmt::format("an overlay has at most {} seeds", kSeedsMax),
                           "change the overlay's seeds instead: grapevine overlay change", "seeds");
         }
-        entry->spec.seeds = std::move(all);
-        return entry->origin == OverlayOrigin::api ? definitions_.save(entry->spec)
-                                                   : Outcome<void>();
+        next.base().seeds = std::move(all);
+        if (next.uses_stored()) GV_TRY_VOID(definitions_.save(next.base()));
+        entry->define(std::move(next));
+        return {};
     }();
     if (!kept) return reply(kept);
     // It opens with the seeds of its settings, which have these now.
@@ -391,7 +401,7 @@ void Host::join(const std::string& token, Shown reply) {
     if (entry == nullptr) {
         return create(to_spec(*invitation), OverlayOrigin::api, std::move(reply));
     }
-    // The token of `agent --join` comes again at each start, whether the overlay runs or not.
+    // The invitation of `agent --join` comes again at each start, whether the overlay runs or not.
     const auto own_keys = entry->spec.keys.value_or(std::vector<std::string>{});
     const bool is_same = std::ranges::any_of(invitation->keys, [&](const KeyText& key) {
         return std::ranges::find(own_keys, format_key(key)) != own_keys.end();
@@ -400,13 +410,31 @@ void Host::join(const std::string& token, Shown reply) {
     if (const auto native = overlays_.find_native(invitation->overlay); !native) {
         return reply(std::unexpected(native.error()));
     }
+    if (!is_only_a_table(*entry)) return fit(*invitation, std::move(reply));
+    show_overlay(invitation->overlay, [this, invited = *invitation, reply = std::move(reply)](
+                                          const Outcome<control::OverlayView>& view) {
+        if (!view) return reply(view);
+        if (has_met_others(*view)) return fit(invited, reply);
+        create(to_spec(invited), OverlayOrigin::api, reply);
+    });
+}
+
+bool Host::has_retired_from(const std::string& invitation) {
+    const auto parsed = parse_invitation(invitation);
+    const HostedOverlay* const entry = parsed ? overlays_.get(parsed->overlay) : nullptr;
+    return entry != nullptr && entry->is_retired;
+}
+
+void Host::fit(const Invitation& invitation, Shown reply) {
+    const auto entry = overlays_.find(invitation.overlay);
+    if (!entry) return reply(std::unexpected(entry.error()));
     on(
-        invitation->overlay,
-        [invited = *invitation, spec = entry->spec](const control::Overlay& overlay) {
+        invitation.overlay,
+        [invited = invitation, spec = (*entry)->spec](const control::Overlay& overlay) {
             return fit_invitation(
                 invited, {spec, pump_of(overlay).ring(), overlay.view().members_alive <= 1});
         },
-        [this, invited = *invitation, reply = std::move(reply)](const Outcome<InvitationUse>& use) {
+        [this, invited = invitation, reply = std::move(reply)](const Outcome<InvitationUse>& use) {
             if (!use) return reply(std::unexpected(use.error()));
             if (*use == InvitationUse::seeds) return extend(invited, reply);
             take_keys(invited, [this, invited, reply](const Outcome<control::OverlayView>& taken) {
@@ -423,9 +451,9 @@ void Host::take_keys(const Invitation& invitation, Shown reply) {
         runtime::log::info("overlay",
                            "'{}' has missed a rotation, and takes key {} of the invitation",
                            invitation.overlay, invitation.keys.front().id);
-        control::OverlaySpec next = (*entry)->spec;
+        OverlayLayers next = (*entry)->layers;
         // The old keys go: after a rotation by hand, no notice would remove them.
-        next.keys = to_spec(invitation).keys;
+        next.base().keys = to_spec(invitation).keys;
         change(invitation.overlay, next, std::move(changed));
     });
 }
@@ -434,9 +462,9 @@ void Host::take_ticket(const Invitation& invitation, Shown reply) {
     in_turn(invitation.overlay, std::move(reply), [this, invitation](Shown changed) {
         const auto entry = overlays_.find(invitation.overlay);
         if (!entry) return changed(std::unexpected(entry.error()));
-        control::OverlaySpec next = (*entry)->spec;
-        next.ticket = invitation.ticket;
-        next.operators = invitation.operators;
+        OverlayLayers next = (*entry)->layers;
+        next.base().ticket = invitation.ticket;
+        next.base().operators = invitation.operators;
         change(invitation.overlay, next, std::move(changed));
     });
 }
@@ -449,6 +477,9 @@ void Host::extend(const Invitation& invitation, Shown reply) {
     const HostedOverlay* const entry = overlays_.get(invitation.overlay);
     const std::string held = entry != nullptr ? entry->spec.ticket.value_or("") : "";
     const auto add = [this, invitation, reply] {
+        // Each invitation has other seeds, and a host may be given one at every run of its tool.
+        if (HostedOverlay* const target = overlays_.get(invitation.overlay))
+            make_room(target->layers.base().seeds, invitation.seeds);
         add_seeds(invitation.overlay, invitation.seeds,
                   [this, name = invitation.overlay, reply](const Outcome<void>& added) {
                       if (!added) return reply(std::unexpected(added.error()));
@@ -495,6 +526,7 @@ void Host::invite(const std::string& name, std::vector<std::string> seeds,
     invitation.profile = *spec.profile;
     invitation.detector = spec.detector.value_or("");
     invitation.operators = spec.operators.value_or(std::vector<std::string>{});
+    invitation.common = common_settings_of(spec);
     invitation.seeds = std::move(seeds);
     on(
         name,

@@ -91,7 +91,7 @@ public:
     Outcome<void> report_conditions(const std::string& overlay, const std::string& reporter,
                                     std::vector<control::Condition> conditions) override;
     /// Starts the overlays that are new in the configuration, leaves removed ones and updates
-    /// changed ones. Overlays made over the API stay as they are. Reloads run one after the other.
+    /// changed ones. Reloads run one after the other.
     void reload(control::Reply<control::ReloadView> reply) override;
     [[nodiscard]] std::vector<std::string> shared_service_files(
         const std::string& overlay) const override;
@@ -102,6 +102,7 @@ public:
     void change_overlay(control::OverlaySpec spec, Shown reply) override;
     void remove_overlay(const std::string& name, control::Reply<void> reply) override;
     void leave_overlay(const std::string& name, control::Reply<void> reply) override;
+    void leave_for_good(const std::string& name, control::Reply<void> reply) override;
     void rejoin_overlay(const std::string& name, control::Reply<void> reply) override;
     void add_seeds(const std::string& name, const std::vector<std::string>& seeds,
                    control::Reply<void> reply) override;
@@ -141,6 +142,9 @@ public:
     /// would seal now under the same nonces.
     void renew();
 
+    /// Whether this host has left the overlay of this invitation for good.
+    [[nodiscard]] bool has_retired_from(const std::string& invitation);
+
     /// All running overlays have the members that `wait_for` asks for.
     [[nodiscard]] bool has_company() const;
 
@@ -166,6 +170,8 @@ private:
     void complete_view(Outcome<control::OverlayView>& view, const std::string& name);
     /// `add_seeds`, with the overlay as the reply.
     void extend(const Invitation& invitation, Shown reply);
+    /// `join` for an overlay that this host is in, if the invitation has none of its keys.
+    void fit(const Invitation& invitation, Shown reply);
     /// Replaces the configured keys of the overlay by those of the invitation.
     void take_keys(const Invitation& invitation, Shown reply);
     void take_ticket(const Invitation& invitation, Shown reply);
@@ -181,10 +187,14 @@ private:
     /// For a specification without an address: takes `port` or the next above that is free.
     void make_from_port(control::OverlaySpec spec, OverlayOrigin origin, std::uint16_t port,
                         Shown reply);
+    /// A table without keys defines it, and no other member is stored.
+    [[nodiscard]] bool is_only_a_table(const HostedOverlay& entry) const;
+    /// `make` for a name that exists. Refused unless that overlay is only a table, and alone.
+    void store_below_table(control::OverlaySpec spec, Shown reply);
     /// Called between closing an overlay and opening it again; `go_on` continues.
     using Closed = std::function<void(std::function<void()> go_on)>;
     void change(
-        const std::string& name, const control::OverlaySpec& next, Shown reply,
+        const std::string& name, const OverlayLayers& next, Shown reply,
         const Closed& closed = [](const auto& go_on) { go_on(); });
     /// Reads the folder of service files, and logs its problems.
     void read_services();
@@ -192,9 +202,8 @@ private:
     void select_services();
     /// Calls `done` with the refusals of overlays, by their names.
     void follow_overlays(std::function<void(const std::map<std::string, Refusal>&)> done);
-    /// Applies the configuration to one overlay. Empty `listed`: it is no longer configured.
-    void follow(const std::string& name, const std::optional<control::OverlaySpec>& listed,
-                const Closed& closed, Shown done);
+    /// Applies the configuration to one overlay.
+    void follow(const std::string& name, const Closed& closed, Shown done);
     /// Closes and opens it in its turn, without a farewell, if it runs.
     void reopen(const std::string& name);
     void follow_network();
@@ -238,6 +247,10 @@ std::string render_metrics(const std::vector<control::OverlayView>& views,
                            const std::vector<control::StatusView>& statuses,
                            const control::InfoView& info,
                            const std::vector<std::pair<std::string, std::uint64_t>>& counters);
+
+[[nodiscard]] inline bool has_met_others(const control::OverlayView& view) {
+    return view.members_alive + view.members_suspect + view.members_dead + view.members_left > 1;
+}
 
 /// Resident memory of this process, from /proc.
 std::int64_t resident_bytes();

@@ -54,6 +54,16 @@ Outcome<void> keep_identity(control::gossiperl::Settings& next,
     return fixed(next.multicast == running.multicast, "multicast");
 }
 
+void log_layers(const std::string& name, const OverlayLayers& layers) {
+    if (const auto checked = layers.check(); !checked)
+        runtime::log::error("config", "overlay '{}': {}", name, describe(checked.error()));
+    if (!layers.stored || layers.uses_stored()) return;
+    runtime::log::warn("config",
+                       "overlay '{}' is defined in the configuration file and over the API; the "
+                       "file wins, because it has keys",
+                       name);
+}
+
 }  // namespace
 
 Host::Host(runtime::Loop& loop, Workers& workers, StoreGate& store, runtime::Resolver& resolver,
@@ -131,17 +141,16 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
                             name);
     }
     if (!stored) return done({stored.error()});
-    for (const control::OverlaySpec& spec : config_.overlays)
-        overlays_.add(spec, OverlayOrigin::file);
-    for (const control::OverlaySpec& spec : *stored) {
-        if (!overlays_.contains(spec.name)) {
-            overlays_.add(spec, OverlayOrigin::api);
-        } else {
-            runtime::log::warn("config",
-                               "overlay '{}' is defined in the configuration file and over "
-                               "the API; the file wins",
-                               spec.name);
-        }
+    const auto retired = definitions_.retired();
+    if (!retired) return done({retired.error()});
+    for (const control::OverlaySpec& spec : config_.overlays) overlays_.add(spec.name);
+    for (const control::OverlaySpec& spec : *stored) overlays_.add(spec.name).layers.stored = spec;
+    for (auto& [name, entry] : overlays_) {
+        entry.layers.configure(config_, name);
+        entry.define(entry.layers);
+        log_layers(name, entry.layers);
+        entry.is_retired = retired->contains(name);
+        if (entry.is_retired) entry.state = OverlayState::left;
     }
 
     read_services();
@@ -150,7 +159,12 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
 
     const auto refusals = std::make_shared<std::vector<Refusal>>();
     const auto all_started = std::make_shared<Barrier>(overlays_.size() + 1);
-    for (const auto& [name, entry] : overlays_) {
+    // Stored ones first, so that a new table cannot take the port of one that this host has joined.
+    std::vector<std::string> names;
+    for (const auto& [name, entry] : overlays_) names.push_back(name);
+    std::ranges::stable_partition(
+        names, [this](const std::string& name) { return overlays_.at(name).layers.uses_stored(); });
+    for (const std::string& name : names) {
         const Shown opened = [name, refusals,
                               all_started](const Outcome<control::OverlayView>& view) {
             if (!view) {
@@ -160,6 +174,14 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
             }
             all_started->arrive([] {});
         };
+        if (overlays_.at(name).is_retired) {
+            runtime::log::info("overlay",
+                               "this host has retired from '{0}'; to return: grapevine rejoin "
+                               "--overlay {0}",
+                               name);
+            opened(control::OverlayView());
+            continue;
+        }
         in_turn(name, opened,
                 [this, name](Shown reply) { launcher_.open(name, std::move(reply)); });
     }
@@ -175,7 +197,9 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
 void Host::make_from_port(control::OverlaySpec spec, OverlayOrigin origin, std::uint16_t port,
                           Shown reply) {
     auto next = spec;
-    spec.bind = fmt::format("0.0.0.0:{}", port);
+    const bool has_both =
+        needs_ipv6(spec.seeds.value_or(std::vector<std::string>()), network_.interfaces());
+    spec.bind = fmt::format("{}:{}", has_both ? "[::]" : "0.0.0.0", port);
     const bool is_last = overlays_.contains(spec.name) || port == kDefaultPortLast;
     make(std::move(spec), origin,
          [this, next = std::move(next), origin, port, is_last,
@@ -200,20 +224,17 @@ void Host::make(control::OverlaySpec spec, OverlayOrigin origin, Shown reply) {
     if (const auto refusals = check_overlay_spec(spec); !refusals.empty()) {
         return reply(std::unexpected(refusals.front()));
     }
-    if (overlays_.contains(spec.name)) {
-        return reply(
-            refuse(Refusal::Code::conflict, fmt::format("overlay '{}' exists already", spec.name),
-                   "change it (PATCH, grapevine overlay change) or choose another name", "name"));
-    }
+    if (overlays_.contains(spec.name)) return store_below_table(std::move(spec), std::move(reply));
     if (overlays_.size() == kOverlaysMax) {
         return reply(refuse(Refusal::Code::over_limit,
                             fmt::format("a daemon hosts at most {} overlays", kOverlaysMax),
                             "remove one that is no longer needed", "name"));
     }
     if (!is_gossiperl(spec) && !spec.keys && spec.seeds && !spec.seeds->empty()) {
-        return reply(refuse(
-            Refusal::Code::invalid, "an overlay with seeds needs the key of that overlay",
-            "give its key, or join by the token that 'grapevine invite' prints there", "keys"));
+        return reply(
+            refuse(Refusal::Code::invalid, "an overlay with seeds needs the key of that overlay",
+                   "give its key, or join by the invitation that 'grapevine invite' prints there",
+                   "keys"));
     }
     if (!is_gossiperl(spec) && !spec.keys && has_multicast(spec)) {
         return reply(std::unexpected(no_key_for_multicast()));
@@ -221,7 +242,12 @@ void Host::make(control::OverlaySpec spec, OverlayOrigin origin, Shown reply) {
     if (!is_gossiperl(spec) && !spec.keys) spec.keys = {fresh_key()};
     spec = completed(std::move(spec), config_.name);
     const std::string name = spec.name;
-    overlays_.add(spec, origin);
+    OverlayLayers layers;
+    layers.configure(config_, name);
+    (origin == OverlayOrigin::api ? layers.stored : layers.table) = spec;
+    HostedOverlay& added = overlays_.add(name);
+    added.origin = origin;
+    added.define(std::move(layers));
     select_services();
     launcher_.open(name, [this, name, spec, origin,
                           reply = std::move(reply)](const Outcome<control::OverlayView>& made) {
@@ -237,6 +263,31 @@ void Host::make(control::OverlaySpec spec, OverlayOrigin origin, Shown reply) {
                             overlays_.erase(name);
                             reply(std::unexpected(error));
                         });
+    });
+}
+
+bool Host::is_only_a_table(const HostedOverlay& entry) const {
+    return config_.additions.contains(entry.spec.name) && !entry.layers.stored &&
+           (entry.state == OverlayState::failed || !entry.has_cached_peers);
+}
+
+/// Configuration management writes the settings of an overlay before the host creates or joins it.
+/// Until then the daemon runs that overlay alone, with a key of its own.
+void Host::store_below_table(control::OverlaySpec spec, Shown reply) {
+    const std::string name = spec.name;
+    const Refusal exists{Refusal::Code::conflict, fmt::format("overlay '{}' exists already", name),
+                         "change it (PATCH, grapevine overlay change) or choose another name",
+                         "name"};
+    const HostedOverlay& entry = overlays_.at(name);
+    if (!spec.keys && spec.admission) spec.keys = entry.spec.keys;
+    if (!spec.keys || !is_only_a_table(entry)) return reply(std::unexpected(exists));
+    OverlayLayers next = entry.layers;
+    next.stored = completed(std::move(spec), config_.name);
+    show_overlay(name, [this, name, next, exists,
+                        reply = std::move(reply)](const Outcome<control::OverlayView>& view) {
+        if (!view) return reply(view);
+        if (has_met_others(*view)) return reply(std::unexpected(exists));
+        change(name, next, reply);
     });
 }
 
@@ -267,30 +318,37 @@ void Host::change_overlay(control::OverlaySpec spec, Shown reply) {
                                   "the protocol of an overlay cannot be changed",
                                   "make another overlay beside it", "protocol"));
         }
-        change(spec.name, control::merged((*entry)->spec, spec), std::move(changed));
+        OverlayLayers next = (*entry)->layers;
+        if (const auto visible = next.check_change(spec); !visible)
+            return changed(std::unexpected(visible.error()));
+        next.base() = completed(control::merged(next.base(), spec), config_.name);
+        change(spec.name, next, std::move(changed));
     });
 }
 
-void Host::change(const std::string& name, const control::OverlaySpec& next, Shown reply,
+void Host::change(const std::string& name, const OverlayLayers& next, Shown reply,
                   const Closed& closed) {
     HostedOverlay& entry = overlays_.at(name);
-    const control::OverlaySpec after = completed(next, config_.name);
+    const control::OverlaySpec after = next.spec();
     if (after.operators != entry.spec.operators || after.member_name != entry.spec.member_name) {
         if (const auto admitted = check_stays_admitted(store_, after); !admitted) {
             closed([] {});
             return reply(std::unexpected(admitted.error()));
         }
     }
-    const control::OverlaySpec before = std::exchange(entry.spec, after);
-    const auto put_back = [this, name, before, reply](const Refusal& refusal) {
-        overlays_.at(name).spec = before;
+    const control::OverlaySpec before = entry.spec;
+    const OverlayLayers former = entry.layers;
+    entry.define(next);
+    const auto put_back = [this, name, former, reply](const Refusal& refusal) {
+        overlays_.at(name).define(former);
         reply(std::unexpected(refusal));
     };
-    const auto keep = [this, origin = entry.origin, after, reply,
+    const bool must_save =
+        next.stored && (!former.stored || overlay_change(*former.stored, *next.stored).is_any);
+    const auto keep = [this, stored = must_save ? next.stored : std::nullopt, reply,
                        put_back](const Outcome<control::OverlayView>& changed) {
         if (!changed) return put_back(changed.error());
-        const auto saved =
-            origin == OverlayOrigin::api ? definitions_.save(after) : Outcome<void>();
+        const auto saved = stored ? definitions_.save(*stored) : Outcome<void>();
         if (!saved) return put_back(saved.error());
         reply(changed);
     };
@@ -320,12 +378,12 @@ void Host::change(const std::string& name, const control::OverlaySpec& next, Sho
         runtime::log::info("overlay", "'{}' is opened again, with other settings: {}", name,
                            fmt::join(needing_restart, ", "));
     }
-    const auto open_again = [this, name, before, keep, put_back] {
-        launcher_.open(name, [this, name, before, keep,
+    const auto open_again = [this, name, former, keep, put_back] {
+        launcher_.open(name, [this, name, former, keep,
                               put_back](const Outcome<control::OverlayView>& opened) {
             if (opened) return keep(opened);
             // The new settings do not work: restore the previous ones.
-            overlays_.at(name).spec = before;
+            overlays_.at(name).define(former);
             launcher_.open(name, [put_back, refusal = opened.error()](
                                      const Outcome<control::OverlayView>&) { put_back(refusal); });
         });
@@ -351,6 +409,18 @@ void Host::leave_overlay(const std::string& name, control::Reply<void> reply) {
         if (!entry) return left(std::unexpected(entry.error()));
         if ((*entry)->state == OverlayState::left) return left(control::OverlayView());
         launcher_.close(name, Farewell::yes, [left] { left(control::OverlayView()); });
+    });
+}
+
+void Host::leave_for_good(const std::string& name, control::Reply<void> reply) {
+    in_turn(name, without_view(std::move(reply)), [this, name](const Shown& left) {
+        const auto entry = overlays_.find_native(name);
+        if (!entry) return left(std::unexpected(entry.error()));
+        if (const auto stored = definitions_.set_retired(name, true); !stored)
+            return left(std::unexpected(stored.error()));
+        (*entry)->is_retired = true;
+        if ((*entry)->state == OverlayState::left) return left(control::OverlayView());
+        launcher_.close(name, Farewell::for_good, [left] { left(control::OverlayView()); });
     });
 }
 
@@ -387,14 +457,14 @@ void Host::change_gossiperl(const std::string& name, control::gossiperl::Setting
             [this, name, settings,
              done = std::move(done)](const Outcome<control::gossiperl::Settings>& running) {
                 if (!running) return done(std::unexpected(running.error()));
-                control::OverlaySpec& spec = overlays_.at(name).spec;
-                control::OverlaySpec next = spec;
-                next.gossiperl = settings;
-                if (auto same = keep_identity(*next.gossiperl, *running); !same) {
+                HostedOverlay& entry = overlays_.at(name);
+                OverlayLayers next = entry.layers;
+                next.base().gossiperl = settings;
+                if (auto same = keep_identity(*next.base().gossiperl, *running); !same) {
                     return done(std::unexpected(same.error()));
                 }
                 // So that `change` compares with the values in use, not with those that were given.
-                spec.gossiperl = *running;
+                entry.spec.gossiperl = entry.layers.base().gossiperl = *running;
                 change(name, next, done);
             });
     });
@@ -461,29 +531,28 @@ void Host::reload(control::Reply<control::ReloadView> reply) {
 /// Closes all that have to go or to be opened again before it opens any, because one may want the
 /// port of another.
 void Host::follow_overlays(std::function<void(const std::map<std::string, Refusal>&)> done) {
-    std::map<std::string, std::optional<control::OverlaySpec>> wanted;
+    std::set<std::string> wanted;
     for (const auto& [name, entry] : overlays_) {
-        if (entry.origin == OverlayOrigin::file) wanted[name] = std::nullopt;
+        if (entry.origin != OverlayOrigin::session) wanted.insert(name);
     }
-    for (const control::OverlaySpec& spec : config_.overlays) wanted[spec.name] = spec;
+    for (const control::OverlaySpec& spec : config_.overlays) wanted.insert(spec.name);
     // First wait until all overlays are idle, so that none is down while another still starts.
     const auto all_idle = std::make_shared<Barrier>(wanted.size());
     const auto all_closed = std::make_shared<Barrier>(wanted.size());
     const Closed closed = [all_closed](auto go_on) { all_closed->arrive(std::move(go_on)); };
     const auto refusals = std::make_shared<std::map<std::string, Refusal>>();
     const auto all_followed = std::make_shared<Barrier>(wanted.size() + 1);
-    for (const auto& [name, spec] : wanted) {
+    for (const std::string& name : wanted) {
         const Shown note = [name, refusals, all_followed](const auto& opened) {
             if (!opened) refusals->emplace(name, opened.error());
             all_followed->arrive([] {});
         };
-        const auto task = [this, name, spec, all_idle, closed, note](const Turns::Done& ended) {
+        const auto task = [this, name, all_idle, closed, note](const Turns::Done& ended) {
             const Shown followed = [note, ended](const Outcome<control::OverlayView>& opened) {
                 ended();
                 note(opened);
             };
-            all_idle->arrive(
-                [this, name, spec, closed, followed] { follow(name, spec, closed, followed); });
+            all_idle->arrive([this, name, closed, followed] { follow(name, closed, followed); });
         };
         if (turns_.run(name, task)) continue;
         note(refuse(Refusal::Code::busy, "too many changes wait", "reload again"));
@@ -492,16 +561,19 @@ void Host::follow_overlays(std::function<void(const std::map<std::string, Refusa
     all_followed->arrive([refusals, done = std::move(done)] { done(*refusals); });
 }
 
-void Host::follow(const std::string& name, const std::optional<control::OverlaySpec>& listed,
-                  const Closed& closed, Shown done) {
-    const HostedOverlay* const entry = overlays_.get(name);
-    const bool is_ours = entry != nullptr && entry->origin == OverlayOrigin::file;
-    const bool is_other = entry != nullptr && !is_ours;
-    if (overlays_.is_stopping() || is_other || (!listed && !is_ours)) {
+void Host::follow(const std::string& name, const Closed& closed, Shown done) {
+    HostedOverlay* const entry = overlays_.get(name);
+    const auto end_with = [&](const Outcome<control::OverlayView>& outcome) {
         closed([] {});
-        return done(control::OverlayView());
-    }
-    if (!listed) {
+        done(outcome);
+    };
+    OverlayLayers next = entry != nullptr ? entry->layers : OverlayLayers();
+    next.configure(config_, name);
+    const bool is_defined = next.table || next.stored;
+    if (overlays_.is_stopping() ||
+        (entry == nullptr ? !is_defined : entry->origin == OverlayOrigin::session))
+        return end_with(control::OverlayView());
+    if (!is_defined) {
         runtime::log::info("overlay", "'{}' is no longer configured: leaving it", name);
         return launcher_.close(name, Farewell::yes, [this, name, closed, done] {
             overlays_.erase(name);
@@ -510,22 +582,29 @@ void Host::follow(const std::string& name, const std::optional<control::OverlayS
             done(control::OverlayView());
         });
     }
-    if (!is_ours) {
-        overlays_.add(*listed, OverlayOrigin::file);
-        return closed([this, name, done] { launcher_.open(name, done); });
+    if (entry == nullptr) {
+        HostedOverlay& added = overlays_.add(name);
+        added.define(std::move(next));
+        added.is_retired = definitions_.retired().value_or(std::set<std::string>()).contains(name);
+        if (!added.is_retired) return closed([this, name, done] { launcher_.open(name, done); });
+        added.state = OverlayState::left;
+        return end_with(control::OverlayView());
     }
-    control::OverlaySpec next = completed(*listed, config_.name);
-    // The keys in use stay, unless the disk is known to have those of a rotation.
-    if (!next.keys && entry->spec.keys && !definitions_.has_ring(name).value_or(false))
-        next.keys = entry->spec.keys;
-    const bool is_same = !overlay_change(entry->spec, next).is_any;
-    if (entry->state == OverlayState::left) {
-        overlays_.at(name).spec = next;  // For `rejoin`.
-    } else if (!is_same || entry->state == OverlayState::failed) {
+    next.own_keys.reset();
+    if (const auto checked = next.check(); !checked)
+        return end_with(std::unexpected(checked.error()));
+    if (!next.spec().keys && entry->spec.keys) {
+        if (const auto kept = check_keeps_key(store_, next.spec()); !kept)
+            return end_with(std::unexpected(kept.error()));
+        // The keys in use stay, unless the disk is known to have those of a rotation.
+        if (!definitions_.has_ring(name).value_or(false)) next.own_keys = entry->spec.keys;
+    }
+    if (next.uses_stored() != entry->layers.uses_stored()) log_layers(name, next);
+    const bool is_changed = overlay_change(entry->spec, next.spec()).is_any;
+    if (entry->state == OverlayState::failed || (is_changed && entry->state != OverlayState::left))
         return change(name, next, done, closed);
-    }
-    closed([] {});
-    done(control::OverlayView());
+    entry->define(std::move(next));
+    end_with(control::OverlayView());
 }
 
 // -- Following the network --

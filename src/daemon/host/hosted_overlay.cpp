@@ -1,5 +1,6 @@
 #include "daemon/host/hosted_overlay.hpp"
 
+#include <algorithm>
 #include <fmt/core.h>
 #include <utility>
 
@@ -8,6 +9,13 @@
 #include "daemon/settings/protocol_settings.hpp"
 
 namespace grapevine::daemon {
+
+void HostedOverlay::define(OverlayLayers next) {
+    layers = std::move(next);
+    spec = layers.spec();
+    if (origin != OverlayOrigin::session)
+        origin = layers.uses_stored() ? OverlayOrigin::api : OverlayOrigin::file;
+}
 
 void HostedOverlay::post(std::move_only_function<void(OverlayPump&)> task) const {
     if (pump == nullptr) return;
@@ -40,6 +48,12 @@ void complete_view(control::OverlayView& view, const HostedOverlay& entry, const
         case OverlayState::failed:
             view.state = "failed";
             break;
+    }
+    // The pump has listed those of a roll-out, which override all layers.
+    const std::vector<control::SettingView> rolled_out = view.settings;
+    for (control::SettingView& setting : entry.layers.sources()) {
+        if (std::ranges::count(rolled_out, setting.name, &control::SettingView::name) == 0)
+            view.settings.push_back(std::move(setting));
     }
     view.counters.emplace_back("news_waiting", entry.news->waiting());
     view.counters.emplace_back("news_dropped_total", entry.news->dropped());

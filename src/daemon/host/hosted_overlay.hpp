@@ -13,6 +13,7 @@
 #include "control/views.hpp"
 #include "daemon/host/company.hpp"
 #include "daemon/host/news.hpp"
+#include "daemon/host/overlay_layers.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "daemon/services/keeper_driver.hpp"
 #include "daemon/sql/aggregate_keeper.hpp"
@@ -31,8 +32,10 @@ enum class OverlayOrigin : std::uint8_t { file, api, session };
 /// What the thread of the API holds of one overlay. All but the pump and the company stays when it
 /// is opened again.
 struct HostedOverlay {
-    control::OverlaySpec spec;
+    OverlayLayers layers;
+    control::OverlaySpec spec;  ///< This and the next follow from the layers: see `define`.
     OverlayOrigin origin = OverlayOrigin::file;
+    bool is_retired = false;  ///< It has left for good, and is not opened at a start.
     OverlayState state = OverlayState::starting;
     runtime::Loop* worker = nullptr;
     std::shared_ptr<OverlayPump> pump;  ///< Only touched, and destroyed, on `worker`.
@@ -57,6 +60,7 @@ struct HostedOverlay {
     std::shared_ptr<AggregateKeeper> aggregates;  ///< Of a native overlay, as `services`.
     std::shared_ptr<keeper::Keeper> services;
 
+    void define(OverlayLayers next);
     /// Runs `task` on the thread of the pump; does nothing if there is no pump.
     void post(std::move_only_function<void(OverlayPump&)> task) const;
 };

@@ -15,9 +15,17 @@ namespace {
 using runtime::Interface;
 using Interfaces = std::vector<Interface>;
 
-/// How likely other hosts reach an address, best first. From `link_local` on, addresses are
+/// How likely other hosts reach an address, best first. From `passing` on, addresses are
 /// announced only if there is no better one.
-enum class Reach : std::uint8_t { seeds, network, doubtful, link_local, containers, loopback };
+enum class Reach : std::uint8_t {
+    seeds,
+    network,
+    doubtful,
+    passing,
+    link_local,
+    containers,
+    loopback
+};
 
 struct OwnAddress {
     const Interface* interface = nullptr;
@@ -52,6 +60,7 @@ Reach reach_of(const Subnet& subnet, const Interface& interface, const Interface
         interface.kind == "bridge" ? reach_of_bridge(interface, interfaces) : Reach::network;
     if (needs_scope(address) || link_local_v4.contains(address))
         return std::max(usual, Reach::link_local);
+    if (contains(interface.passing, address)) return std::max(usual, Reach::passing);
     const bool has_seed = std::ranges::any_of(seeds, [&](const std::string& seed) {
         const auto parsed = Endpoint::parse(seed);
         return parsed && subnet.contains(*parsed);
@@ -207,6 +216,16 @@ std::vector<std::string> names_to_resolve(const control::OverlaySpec& spec,
             names.push_back(rule.host);
     }
     return names;
+}
+
+bool needs_ipv6(const std::vector<std::string>& seeds, const Interfaces& interfaces) {
+    bool has_v4 = false;
+    bool has_v6 = false;
+    for (const OwnAddress& own : own_addresses(interfaces, seeds)) {
+        if (own.reach <= Reach::passing) (own.address.is_v4() ? has_v4 : has_v6) = true;
+    }
+    const auto is_v6 = [](const std::string& seed) { return seed.starts_with('['); };
+    return has_v6 && (!has_v4 || std::ranges::any_of(seeds, is_v6));
 }
 
 Outcome<Location> find_location(const control::OverlaySpec& spec, const Surroundings& around) {

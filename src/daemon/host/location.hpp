@@ -32,6 +32,11 @@ struct Surroundings {
 std::vector<std::string> names_to_resolve(const control::OverlaySpec& spec,
                                           const std::vector<runtime::Interface>& interfaces);
 
+/// Whether a new overlay without `bind` should take both families: this host has an address of
+/// IPv6, and either none of IPv4 or a seed of IPv6.
+bool needs_ipv6(const std::vector<std::string>& seeds,
+                const std::vector<runtime::Interface>& interfaces);
+
 /// Refused (unavailable) if `bind`, or all of `advertise`, stand for no address at present.
 Outcome<Location> find_location(const control::OverlaySpec& spec, const Surroundings& around);
 

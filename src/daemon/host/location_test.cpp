@@ -36,6 +36,27 @@ struct Machine {
     Surroundings around;
 };
 
+TEST(Location, a_temporary_address_is_announced_only_if_there_is_no_other) {
+    Machine host;
+    runtime::Interface& lan = host.add("eth0", "", {"2001:db8::7/64", "2001:db8::1/64"});
+    lan.passing = {lan.addresses.front().address};
+    host.spec.seeds = {"[2001:db8::9]:9471"};
+    EXPECT_EQ(host.announced("[::]:1"), "[2001:db8::1]:0");
+    lan.addresses.pop_back();
+    EXPECT_EQ(host.announced("[::]:1"), "[2001:db8::7]:0");
+}
+
+TEST(Location, a_new_overlay_takes_ipv6_only_if_the_host_or_a_seed_needs_it) {
+    Machine host;
+    host.add("grapevine-dns", "veth", {"169.254.86.53/32"});
+    EXPECT_FALSE(needs_ipv6({"[2001:db8::9]:9471"}, host.around.interfaces));
+    host.add("eth0", "", {"2001:db8::1/64"});
+    EXPECT_TRUE(needs_ipv6({}, host.around.interfaces));
+    host.add("eth1", "", {"192.0.2.1/24"});
+    EXPECT_FALSE(needs_ipv6({"192.0.2.9:9471"}, host.around.interfaces));
+    EXPECT_TRUE(needs_ipv6({"192.0.2.9:9471", "[2001:db8::9]:9471"}, host.around.interfaces));
+}
+
 TEST(Location, a_bridge_with_a_physical_port_comes_before_others) {
     Machine host;
     for (int number = 0; number < 4; ++number) {

@@ -37,4 +37,17 @@ Outcome<void> check_stays_admitted(StoreGate& store, const control::OverlaySpec&
         "member_name");
 }
 
+Outcome<void> check_keeps_key(StoreGate& store, const control::OverlaySpec& spec) {
+    if (spec.keys || is_gossiperl(spec) || GV_TRY(Definitions(store).has_own_key(spec.name)))
+        return {};
+    const auto image = storage::load_overlay(GV_TRY(store.list(storage::bucket_of(spec.name))));
+    if (image.peers.empty() || has_rotated_ring(image)) return {};
+    return refuse(Refusal::Code::conflict,
+                  "the configuration has no keys for it, and with a new key this host would lose "
+                  "the other members",
+                  "put the keys back, or run 'grapevine join' with an invitation; to begin a new "
+                  "overlay, give it a key of 'grapevine keys generate'",
+                  "keys");
+}
+
 }  // namespace grapevine::daemon

@@ -10,4 +10,8 @@ namespace grapevine::daemon {
 [[nodiscard]] Outcome<void> check_stays_admitted(StoreGate& store,
                                                  const control::OverlaySpec& spec);
 
+/// Refuses a definition without keys if the host has been in a group, and `store` has no keys of
+/// it. The daemon would make a new key, with which the host is alone.
+[[nodiscard]] Outcome<void> check_keeps_key(StoreGate& store, const control::OverlaySpec& spec);
+
 }  // namespace grapevine::daemon

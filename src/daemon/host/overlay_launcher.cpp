@@ -8,13 +8,16 @@
 #include "daemon/gossiperl/gossiperl_pump.hpp"
 #include "daemon/gossiperl/name_suffix.hpp"
 #include "daemon/gossiperl/saved_sessions.hpp"
+#include "daemon/host/lockout.hpp"
 #include "daemon/pump/pump.hpp"
 #include "daemon/services/saved_services.hpp"
+#include "daemon/settings/overlay_change.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "overlay/twins/conditions.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
+#include "service/expectations.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -54,6 +57,30 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(erase_services(store, name));
     GV_TRY_VOID(store.erase(status::History::bucket_of(name)));
     return store.erase(sessions_bucket_of(name));
+}
+
+/// Adds the common settings that were decided, and the daemon's own key if it needs one.
+Outcome<OverlayLayers> with_stored_state(OverlayLayers layers, StoreGate& store,
+                                         const storage::OverlayImage& image) {
+    layers.decided.clear();
+    for (const wire::Notice& notice : image.notices)
+        layers.decided.merge(common_settings_in(notice));
+    const control::OverlaySpec spec = layers.spec();
+    if (spec.keys || has_rotated_ring(image)) return layers;
+    GV_TRY_VOID(check_keeps_key(store, spec));
+    layers.own_keys = {GV_TRY(Definitions(store).own_key(spec.name))};
+    return layers;
+}
+
+/// It becomes valid when the host has left. Nothing is written for a host that is refused.
+void write_own_retirement(OverlayPump& pump, std::int64_t now_ms) {
+    const control::OverlayView view = pump.view();
+    const service::EntryName name{view.id, service::EntryKind::retirement};
+    const auto written = pump.write_services({{name, encode(service::Retirement{now_ms})}});
+    if (!written) {
+        runtime::log::warn("overlay", "'{}': the others cannot retire this host: {}", view.name,
+                           written.error().message);
+    }
 }
 
 constexpr Duration kVisitMax = std::chrono::milliseconds(1);
@@ -105,7 +132,11 @@ void OverlayLauncher::reopen(const std::string& name, Shown reply) {
 
 void OverlayLauncher::open(const std::string& name, Shown reply) {
     HostedOverlay& entry = overlays_.at(name);
-    entry.spec = completed(entry.spec, host_.config.name);
+    if (entry.is_retired) {
+        const auto returned = Definitions(host_.store).set_retired(name, false);
+        if (!returned) return reply(std::unexpected(returned.error()));
+        entry.is_retired = false;
+    }
     entry.state = OverlayState::starting;
     const Shown opened = [this, name,
                           reply = std::move(reply)](Outcome<control::OverlayView> view) {
@@ -182,14 +213,12 @@ void OverlayLauncher::locate(const HostedOverlay& entry, control::Reply<Location
 void OverlayLauncher::open_native(const std::string& name, Stored stored, const Location& location,
                                   Shown reply) {
     HostedOverlay& entry = overlays_.at(name);
-    if (!entry.spec.keys && !has_rotated_ring(stored.image)) {
-        auto key = Definitions(host_.store).own_key(name);
-        if (!key) return reply(std::unexpected(key.error()));
-        entry.spec.keys = {std::move(*key)};
-    }
+    entry.has_cached_peers = !stored.image.peers.empty();
+    auto layers = with_stored_state(entry.layers, host_.store, stored.image);
+    if (!layers) return reply(std::unexpected(layers.error()));
+    entry.define(*std::move(layers));
     if (const auto given = give_way(entry, stored); !given)
         return reply(std::unexpected(given.error()));
-    entry.has_cached_peers = !stored.image.peers.empty();
     overlay::Settings settings = settings_of(entry.spec);
     settings.addresses = location.addresses;
     settings.subnets = location.subnets;
@@ -335,6 +364,19 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
     });
     sinks.displaced = [&loop = host_.loop, on_displaced](std::string twin) {
         loop.post([on_displaced, twin = std::move(twin)] { on_displaced(twin); });
+    };
+    const auto on_decided = lifetime_.guard([this, name](const CommonSettings& decided) {
+        HostedOverlay* const target = overlays_.get(name);
+        if (target == nullptr) return;
+        OverlayLayers next = target->layers;
+        next.decided = decided;
+        if (!overlay_change(target->spec, next.spec()).is_any)
+            return target->define(std::move(next));
+        runtime::log::info("overlay", "'{}' is opened again, with new common settings", name);
+        on_moved_(name);
+    });
+    sinks.decided = [&loop = host_.loop, on_decided](CommonSettings decided) {
+        loop.post([on_decided, decided = std::move(decided)] { on_decided(decided); });
     };
     sinks.query = host_.queries.make_sink(name);
     return sinks;
@@ -503,13 +545,17 @@ void OverlayLauncher::set_service_files(const std::string& name) {
 void OverlayLauncher::close(const std::string& name, Farewell farewell,
                             std::function<void()> done) {
     HostedOverlay& entry = overlays_.at(name);
-    if (farewell == Farewell::yes && entry.services && entry.pump) entry.services->announce_leave();
+    if (farewell != Farewell::no && entry.services && entry.pump) entry.services->announce_leave();
+    if (farewell == Farewell::for_good) {
+        entry.post([now_ms = runtime::wall_now().unix_ms + entry.clock_correction_ms](
+                       OverlayPump& pump) { write_own_retirement(pump, now_ms); });
+    }
     auto pump = std::exchange(entry.pump, nullptr);
     entry.state = OverlayState::left;
     entry.obstacle.reset();
     host_.sampler.set(name, {}, {});
     // Without a farewell it is opened again at once.
-    if (farewell == Farewell::yes) stop_services(entry);
+    if (farewell != Farewell::no) stop_services(entry);
     const auto closed = [&loop = host_.loop, done = lifetime_.guard(std::move(done))] {
         loop.post(done);
     };
@@ -523,7 +569,7 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
                 closed();
             });
         };
-        if (farewell == Farewell::yes) {
+        if (farewell != Farewell::no) {
             pump->leave(finish);
         } else {
             finish();

@@ -37,7 +37,8 @@ namespace grapevine::daemon {
 class OverlayLauncher {
 public:
     using Shown = control::Reply<control::OverlayView>;
-    enum class Farewell : std::uint8_t { yes, no };
+    /// `for_good`: the other members also retire this host.
+    enum class Farewell : std::uint8_t { yes, no, for_good };
     /// What the disk has of one overlay.
     struct Stored {
         storage::OverlayImage image;
@@ -64,8 +65,8 @@ public:
         const ConditionBook& conditions;
     };
 
-    /// `on_moved` is called with an overlay that must be opened again: on another address, or
-    /// because a twin has displaced it.
+    /// `on_moved` is called with an overlay that must be opened again: on another address, with
+    /// other common settings, or because a twin has displaced it.
     OverlayLauncher(const Context& host, OverlayTable& overlays,
                     std::function<void(const std::string&)> on_moved)
         : host_(host), overlays_(overlays), on_moved_(std::move(on_moved)) {}

@@ -33,6 +33,15 @@ Outcome<HostedOverlay*> OverlayTable::find_running(const std::string& overlay) {
                                   entry->obstacle->message),
                       cure_of_start(*entry->obstacle), "overlay");
     }
+    if (entry->is_retired) {
+        return refuse(
+            Refusal::Code::unavailable,
+            fmt::format("this host has retired from the overlay '{}'", overlay),
+            fmt::format(
+                "to return, run: grapevine rejoin --overlay {} && grapevine service restore",
+                overlay),
+            "overlay");
+    }
     const bool has_left = entry->state == OverlayState::left;
     return refuse(Refusal::Code::unavailable,
                   has_left ? fmt::format("this daemon has left the overlay '{}'", overlay)
@@ -65,12 +74,6 @@ Outcome<HostedOverlay*> OverlayTable::find_changeable(const std::string& overlay
 HostedOverlay* OverlayTable::get(const std::string& overlay) {
     const auto found = entries_.find(overlay);
     return found == entries_.end() ? nullptr : &found->second;
-}
-
-void OverlayTable::add(const control::OverlaySpec& spec, OverlayOrigin origin) {
-    HostedOverlay& entry = entries_[spec.name];
-    entry.spec = spec;
-    entry.origin = origin;
 }
 
 }  // namespace grapevine::daemon

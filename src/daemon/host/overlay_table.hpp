@@ -36,7 +36,7 @@ public:
     [[nodiscard]] auto end() const { return entries_.end(); }
 
     /// For a name that is not in the table.
-    void add(const control::OverlaySpec& spec, OverlayOrigin origin);
+    HostedOverlay& add(const std::string& overlay) { return entries_[overlay]; }
     void erase(const std::string& overlay) { entries_.erase(overlay); }
 
     void stop() { is_stopping_ = true; }

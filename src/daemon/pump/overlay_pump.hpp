@@ -16,6 +16,7 @@
 #include "client/query_desk.hpp"
 #include "control/control.hpp"
 #include "daemon/gossiperl/statistics_feed.hpp"
+#include "daemon/settings/common_settings.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "service/offer/path_report.hpp"
 #include "service/publication.hpp"
@@ -49,6 +50,9 @@ public:
             conditions;
         /// The daemon at this address keeps our identity (overlay::Twins), so the pump must end.
         std::function<void(std::string twin)> displaced;
+        /// The common settings that an operator has decided are on the disk. Also called a few
+        /// seconds after the start.
+        std::function<void(CommonSettings)> decided;
         /// Whether the hosts of `watch_paths` answer; empty: nobody reads it.
         std::function<void(service::PathReport)> paths;
     };

@@ -7,6 +7,7 @@
 #include "base/overloaded.hpp"
 #include "daemon/host/definitions.hpp"
 #include "daemon/pump/views.hpp"
+#include "daemon/settings/rollout_settings.hpp"
 #include "overlay/admin/rollout.hpp"
 #include "overlay/peers/record_cache.hpp"
 #include "overlay/services.hpp"
@@ -151,6 +152,10 @@ void Pump::on_timer() {
     parts_->context.sync_wall_clock(loop_.now());
     overlay_->advance(loop_.now());
     drain();
+    if (sinks_.decided && !writes_->must_wait(true) && !writes_->failure()) {
+        auto decided = common_watch_.look(loop_.now(), std::as_const(*overlay_).node());
+        if (decided) sinks_.decided(*std::move(decided));
+    }
     auto conditions = watch_.look(loop_.now(), *overlay_, bound());
     if (conditions && sinks_.conditions)
         sinks_.conditions(*std::move(conditions),
@@ -490,6 +495,8 @@ control::OverlayView Pump::view() const {
     control::OverlayView view = view_of(*overlay_);
     view.bind = to_string(bound());
     view.seed_reports = overlay::seed_reports(loop_.now(), *overlay_, bound());
+    for (const auto& [id, value] : overlay_->rollout().values())
+        view.settings.push_back({live_setting_name(id), live_value_text(id, value), "overlay"});
     const auto& socket = socket_->counters();
     view.counters.emplace_back("socket_send_overflow_total", socket.send_overflow);
     view.counters.emplace_back("socket_send_failed_total", socket.send_failed);

@@ -14,6 +14,7 @@
 #include "base/time.hpp"
 #include "control/control.hpp"
 #include "daemon/pump/admin/admin_requests.hpp"
+#include "daemon/pump/admin/common_watch.hpp"
 #include "daemon/pump/event_requests.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/pump/map/map_requests.hpp"
@@ -158,6 +159,7 @@ private:
     LongTasks long_tasks_{loop_};
     std::optional<Parts> parts_;  ///< Made by `open`, after all that they use.
     overlay::OverlayWatch watch_{loop_.now()};
+    CommonWatch common_watch_;
     std::set<std::string> resolving_;  ///< Seeds whose lookup is under way.
     Lifetime lifetime_;
 };

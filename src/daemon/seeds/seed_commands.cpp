@@ -91,7 +91,7 @@ void SeedCommands::tick() {
 
 const HostedOverlay* SeedCommands::running(const std::string& overlay) const {
     const auto entry = overlays_.find_running(overlay);
-    return entry && (*entry)->origin == OverlayOrigin::file ? *entry : nullptr;
+    return entry && (*entry)->origin != OverlayOrigin::session ? *entry : nullptr;
 }
 
 void SeedCommands::start(const std::string& overlay, Source& source) {

@@ -265,6 +265,7 @@ private:
             if (is_lan_implied_ && spec.name == kLanOverlay && !spec.keys && !is_gossiperl(spec)) {
                 spec.keys = {std::string(kOpenKey)};
             }
+            if (!spec.keys && !is_gossiperl(spec)) config_.additions[spec.name] = spec;
             const bool is_named = spec.member_name || places_.contains("name");
             set_defaults(spec, config_.name);
             if (is_gossiperl(spec)) {
@@ -387,6 +388,11 @@ private:
     void refuse_without_ring(const std::string& overlay, std::string_view place,
                              const Refusal& refusal) {
         refuse(place, "overlay." + overlay, refusal);
+        leave_to_state_folder(overlay);
+    }
+
+    /// The last refusal counts only if the state folder does not have this overlay.
+    void leave_to_state_folder(const std::string& overlay) {
         const auto may_have_state = config_.sources.may_have_state;
         if (may_have_state == nullptr || !may_have_state(config_.state_folder)) return;
         config_.refused_without_ring[overlay] = std::move(refusals_.back());
@@ -403,9 +409,11 @@ private:
         }
         check_seeds_command(spec, prefix + ".seeds_command");
         check_replaces(spec, prefix + ".replaces");
-        if (const auto named = check_has_operator(spec); !named && !is_gossiperl(spec))
-            refuse(place_of(prefix + (spec.ticket ? ".ticket" : ".admission")), prefix,
-                   named.error());
+        if (const auto named = check_has_operator(spec); !named && !is_gossiperl(spec)) {
+            const std::string place = place_of(prefix + (spec.ticket ? ".ticket" : ".admission"));
+            if (spec.keys) refuse(place, prefix, named.error());
+            if (!spec.keys) refuse_without_ring(spec.name, place, named.error());
+        }
         const bool has_seeds = !is_gossiperl(spec) &&
                                (!spec.seeds->empty() || config_.seeds_commands.contains(spec.name));
         if (has_seeds && !spec.keys) {
@@ -413,7 +421,7 @@ private:
                 spec.name, place_of(prefix + ".seeds"),
                 {.message = "has seeds but no keys: the members would not accept this host",
                  .cure = "copy the keys of a member, or use an invitation: grapevine agent "
-                         "--join TOKEN"});
+                         "--join INVITATION"});
         } else if (has_multicast(spec) && !spec.keys) {
             const std::string place = place_of(prefix + ".multicast");
             Refusal refusal = no_key_for_multicast();
@@ -481,13 +489,22 @@ private:
                 taken, [&](const auto& earlier) { return clash(*bind, earlier.first); });
             if (other != taken.end()) {
                 const std::string key = fmt::format("overlay.{}.bind", spec.name);
-                refuse(place_of(key), key,
-                       {Refusal::Code::conflict,
-                        fmt::format("overlay {} already uses port {}", other->second, bind->port),
-                        "give every overlay its own port", ""});
+                const Refusal refusal{
+                    Refusal::Code::conflict,
+                    fmt::format("overlay {} already uses port {}", other->second, bind->port),
+                    "give every overlay its own port", ""};
+                const std::string& open =
+                    may_have_stored_bind(spec.name) ? spec.name : other->second;
+                refuse(place_of(key), key, refusal);
+                if (may_have_stored_bind(open)) leave_to_state_folder(open);
             }
             taken.emplace_back(*bind, spec.name);
         }
+    }
+
+    [[nodiscard]] bool may_have_stored_bind(const std::string& overlay) const {
+        const auto found = config_.additions.find(overlay);
+        return found != config_.additions.end() && !found->second.bind;
     }
 
     static bool clash(const Endpoint& left, const Endpoint& right) {

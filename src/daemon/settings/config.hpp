@@ -121,8 +121,11 @@ struct Config {
     /// always set. Without `keys`, the daemon uses those of a rotation, or makes a key at the first
     /// start and keeps it. `advertise` may be absent: the addresses of `bind`.
     std::vector<control::OverlaySpec> overlays;
-    /// By overlay without `keys`: why it is refused unless the state folder has the keys of a
-    /// rotation. Only the daemon that has locked the folder can read it.
+    /// Those of `overlays` that are native and have no `keys`, without defaults and without the
+    /// labels of the host. Each adds to a stored overlay of its name.
+    std::map<std::string, control::OverlaySpec> additions;
+    /// By overlay without `keys`: why it is refused unless the state folder has its definition, or
+    /// the keys of a rotation. Only the daemon that has locked the folder can read it.
     std::map<std::string, Refusal> refused_without_ring;
     /// By overlay: a program and its arguments. None is empty.
     std::map<std::string, std::vector<std::string>> seeds_commands;

@@ -76,7 +76,7 @@ std::string describe_value(const Key& key, const std::optional<KeyValue>& value)
 }
 
 std::string describe_keys(const std::optional<std::vector<std::string>>& keys) {
-    if (!keys) return "# keys: made at the first start, then kept in the state folder\n";
+    if (!keys) return "# keys: those in the state folder, or else made at the first start\n";
     std::string ids;
     for (const std::string& key : *keys) ids += fmt::format(" {}", key.substr(0, key.find(':')));
     return fmt::format("# keys:{} (secrets not shown)\n", ids);
@@ -97,7 +97,7 @@ std::string describe_overlay(Config& config, control::OverlaySpec spec) {
         }
     } else {
         text += config.refused_without_ring.contains(spec.name)
-                    ? "# keys: those of the last rotation, in the state folder\n"
+                    ? "# keys: those in the state folder\n"
                     : describe_keys(std::exchange(spec.keys, std::nullopt));
         if (config.seeds_commands.contains(spec.name))
             text += describe_value(seeds_command_key().key, config.seeds_commands.at(spec.name));

@@ -304,7 +304,7 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{"[overlay.a]\nseeds = ['a:1']",
                  "/etc/g.toml:2:9: overlay.a: has seeds but no keys: the members would not accept "
                  "this host | copy the keys of a member, or use an invitation: grapevine agent "
-                 "--join TOKEN"},
+                 "--join INVITATION"},
         BadValue{
             "[overlay.a]\nkeys = ['1:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA']\n"
             "seeds = ['::1:9471']",
@@ -348,7 +348,7 @@ TEST(Config, a_damaged_invitation_is_refused_before_the_daemon_starts) {
     ConfigSources from = sources();
     from.flags = {{"join", "gv1.AAAA"}};
     const std::string alone = bad("", from);
-    EXPECT_TRUE(alone.starts_with("--join: join: the token")) << alone;
+    EXPECT_TRUE(alone.starts_with("--join: join: the invitation")) << alone;
     from.flags.emplace_back("overlay.bind", "127.0.0.1:0");
     EXPECT_EQ(bad("", from), alone);
 }

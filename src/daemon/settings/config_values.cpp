@@ -5,7 +5,8 @@
 #include <cassert>
 #include <charconv>
 #include <filesystem>
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/error.hpp"
 #include "base/nearest.hpp"
@@ -159,6 +160,18 @@ bool is_switch(const control::Setting& key) {
 std::string as_switch(std::string text) {
     if (text == "true") return "on";
     if (text == "false") return "off";
+    return text;
+}
+
+std::string value_text(const control::Setting& key, const SettingValue& value) {
+    if (const auto* const text = std::get_if<std::string>(&value)) return *text;
+    if (const auto* const number = std::get_if<std::int64_t>(&value))
+        return number_text(key, *number);
+    if (const auto* const list = std::get_if<std::vector<std::string>>(&value))
+        return fmt::format("{}", fmt::join(*list, ","));
+    std::string text;
+    for (const auto& [name, label] : std::get<control::Labels>(value))
+        text += fmt::format("{}{}={}", text.empty() ? "" : ",", name, label);
     return text;
 }
 

@@ -38,6 +38,9 @@ std::string range_of(const control::Setting& key);
 /// A number of `key` as in the configuration file: "5m", "16MiB", "7".
 std::string number_text(const control::Setting& key, std::int64_t value);
 
+/// Any value as on the command line: "5m", "a:1,b:2", "dc=fra,rack=r1".
+std::string value_text(const control::Setting& key, const control::SettingValue& value);
+
 /// `parse_duration` for at most ten years. In milliseconds, rounded up.
 Outcome<std::int64_t> parse_duration_ms(std::string_view text);
 /// The shortest exact form: 300000 is "5m", 1500 is "1500ms".

@@ -18,6 +18,9 @@ namespace {
 
 constexpr std::string_view kPrefix = "gv1.";
 constexpr std::string_view kTicketPrefix = "gv2.";
+constexpr std::string_view kSettingsPrefix = "gvs.";
+/// With a dot alone, settings that end in "gv1" would look like the beginning of the rest.
+constexpr std::string_view kSettingsEnd = "-.";
 constexpr std::size_t kChecksumBytes = 4;
 constexpr std::size_t kLengthBytes = 2;
 /// In place of a detector: as the profile says.
@@ -95,11 +98,12 @@ Result<Invitation> read_fields(Reader& reader, std::string_view prefix) {
     return invitation;
 }
 
-/// Removes white space and what was pasted around the token, such as quotes or "token: ", and
+/// Removes white space and what was pasted around the token, such as quotes or "invitation: ", and
 /// checks the alphabet. Positions count as in the token that was given.
 Outcome<std::string> clean(std::string_view token) {
     std::string text;
-    const std::size_t start = start_of_token(token) < token.size() ? start_of_token(token) : 0;
+    const std::size_t first = std::min(start_of_token(token), token.find(kSettingsPrefix));
+    const std::size_t start = first < token.size() ? first : 0;
     for (std::size_t index = start; index < token.size(); ++index) {
         const char c = token[index];
         // Also the typographic quotes of chats and mail.
@@ -108,7 +112,8 @@ Outcome<std::string> clean(std::string_view token) {
         if (c == ' ' || c == '\t' || c == '\n' || c == '\r') continue;
         if (!is_alphanumeric(c) && c != '-' && c != '_' && c != '.') {
             return refuse_token(fmt::format(
-                "the token is damaged: character {} does not belong in a token", index + 1));
+                "the invitation is damaged: character {} does not belong in an invitation",
+                index + 1));
         }
         text += c;
     }
@@ -126,29 +131,56 @@ Outcome<Bytes> verified_body(std::string_view text) {
     const auto head = from_base64url(encoded.substr(0, 4));
     if (!head || head->size() < kLengthBytes) {
         return refuse_token(
-            fmt::format("the token is cut short: only {} characters are there", text.size()));
+            fmt::format("the invitation is cut short: only {} characters are there", text.size()));
     }
     const std::size_t claimed = kLengthBytes + ((*head)[0] * 256U) + (*head)[1];
     const std::size_t whole = kPrefix.size() + characters_of(claimed);
     if (text.size() < whole) {
-        return refuse_token(fmt::format("the token is cut short: {} of its {} characters are there",
-                                        text.size(), whole));
+        return refuse_token(fmt::format(
+            "the invitation is cut short: {} of its {} characters are there", text.size(), whole));
     }
     if (text.size() > whole) {
-        return refuse_token(fmt::format("the token is too long: it has {} characters after its end",
-                                        text.size() - whole));
+        return refuse_token(fmt::format(
+            "the invitation is too long: it has {} characters after its end", text.size() - whole));
     }
     auto body = from_base64url(encoded);
     if (!body || body->size() != claimed || claimed < kLengthBytes + kChecksumBytes) {
-        return refuse_token("the token is damaged: it is not base64url");
+        return refuse_token("the invitation is damaged: it is not base64url");
     }
     const auto checksum =
         Reader(ByteView(*body).last(kChecksumBytes)).integer<std::uint32_t>("checksum");
     if (crc32(ByteView(*body).first(body->size() - kChecksumBytes)) != *checksum) {
         return refuse_token(
-            "the token is damaged: its checksum does not match, a character was changed");
+            "the invitation is damaged: its checksum does not match, a character was changed");
     }
     return *std::move(body);
+}
+
+std::string settings_part(const CommonSettings& settings) {
+    if (settings.empty()) return {};
+    Bytes bytes = encode_common_settings(settings);
+    Writer(bytes).integer(crc32(bytes));
+    return fmt::format("{}{}{}", kSettingsPrefix, to_base64url(bytes), kSettingsEnd);
+}
+
+/// Removes that part from `text`, if it has one.
+Outcome<CommonSettings> take_settings_part(std::string& text) {
+    if (!text.starts_with(kSettingsPrefix)) return CommonSettings();
+    const std::size_t end = text.find(kSettingsEnd);
+    if (end == std::string::npos) return refuse_token("the invitation is cut short");
+    const std::string encoded = text.substr(kSettingsPrefix.size(), end - kSettingsPrefix.size());
+    text.erase(0, end + kSettingsEnd.size());
+    const Bytes bytes = from_base64url(encoded).value_or(Bytes());
+    const ByteView body =
+        ByteView(bytes).first(bytes.size() - std::min(bytes.size(), kChecksumBytes));
+    const auto checksum =
+        Reader(ByteView(bytes).subspan(body.size())).integer<std::uint32_t>("checksum");
+    if (!checksum || *checksum != crc32(body))
+        return refuse_token("the invitation is damaged: a character of its settings was changed");
+    auto settings = decode_common_settings(body);
+    if (settings) return *std::move(settings);
+    return refuse_token("the invitation was made by a newer Grapevine",
+                        "update this host's Grapevine");
 }
 
 }  // namespace
@@ -196,19 +228,22 @@ std::string format_invitation(const Invitation& invitation) {
     frame.integer(static_cast<std::uint16_t>(fields.size() + kChecksumBytes));
     frame.bytes(fields);
     frame.integer(crc32(body));
-    return std::string(invitation.ticket.empty() ? kPrefix : kTicketPrefix) + to_base64url(body);
+    return fmt::format("{}{}{}", settings_part(invitation.common),
+                       invitation.ticket.empty() ? kPrefix : kTicketPrefix, to_base64url(body));
 }
 
 Outcome<Invitation> parse_invitation(std::string_view token) {
     if (token.size() > kInvitationBytesMax) {
-        return refuse_token(
-            fmt::format("the token has {} characters, more than any token", token.size()));
+        return refuse_token(fmt::format(
+            "the invitation has {} characters, more than any invitation", token.size()));
     }
-    const std::string text = GV_TRY(clean(token));
-    if (text.empty()) return refuse_token("the token is empty", "get one from `grapevine invite`");
+    std::string text = GV_TRY(clean(token));
+    CommonSettings common = GV_TRY(take_settings_part(text));
+    if (text.empty())
+        return refuse_token("the invitation is empty", "get one from `grapevine invite`");
     if (start_of_token(text) != 0) {
         if (text.size() >= 3 && text.starts_with("gv") && text[2] >= '3' && text[2] <= '9') {
-            return refuse_token("the token was made by a newer Grapevine",
+            return refuse_token("the invitation was made by a newer Grapevine",
                                 "update this host's Grapevine");
         }
         return refuse_token("this is not an invitation: it does not begin with 'gv1.' or 'gv2.'",
@@ -220,17 +255,18 @@ Outcome<Invitation> parse_invitation(std::string_view token) {
     auto invitation = read_fields(reader, text.substr(0, kPrefix.size()));
     if (!invitation) {
         return refuse_token(
-            fmt::format("the token is whole, but not one that this version understands ({})",
+            fmt::format("the invitation is whole, but not one that this version understands ({})",
                         describe(invitation.error())),
             "update Grapevine on both hosts and invite again");
     }
+    invitation->common = std::move(common);
     std::vector<Refusal> refusals = check_overlay_spec(to_spec(*invitation));
     // A daemon has written them, so they have none of the other forms that users may write.
     for (const std::string& seed : invitation->seeds) {
         if (const auto checked = check_seed(seed); !checked) refusals.push_back(checked.error());
     }
     if (!refusals.empty()) {
-        return refuse_token(fmt::format("the token is whole, but its {} is not legal: {}",
+        return refuse_token(fmt::format("the invitation is whole, but its {} is not legal: {}",
                                         refusals.front().field, refusals.front().message),
                             "invite again with the same version of Grapevine on both hosts");
     }
@@ -248,7 +284,7 @@ control::OverlaySpec to_spec(const Invitation& invitation) {
     if (!invitation.ticket.empty()) spec.ticket = invitation.ticket;
     spec.keys.emplace();
     for (const KeyText& key : invitation.keys) spec.keys->push_back(format_key(key));
-    return spec;
+    return with_common_settings(std::move(spec), invitation.common);
 }
 
 }  // namespace grapevine::daemon

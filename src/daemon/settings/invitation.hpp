@@ -7,6 +7,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "control/limits.hpp"
+#include "daemon/settings/common_settings.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 
 namespace grapevine::daemon {
@@ -32,6 +33,10 @@ inline constexpr std::size_t kInvitationBytesMax = 48 * 1024;
 ///             operator count u8 (1 or more), if there are any, per operator: public key 32 bytes
 ///             checksum u32: CRC-32 (IEEE 802.3) of all bytes before it
 ///
+/// Common settings stand before that, where daemons from 0.2.0 to 0.4.0 skip them:
+///
+///     "gvs." base64url(settings as in FORMAT.md 7.2, kind 5; their CRC-32) "-."
+///
 /// The length distinguishes an incomplete token from an altered one, because people often copy
 /// incompletely.
 struct Invitation {
@@ -43,6 +48,7 @@ struct Invitation {
     std::vector<std::string> seeds;        ///< At most kSeedsMax; may be empty.
     std::vector<std::string> operators{};  ///< At most kOperatorsMax; base64url.
     std::string ticket{};                  ///< See admission::parse_ticket; may be empty.
+    CommonSettings common{};
 
     friend bool operator==(const Invitation&, const Invitation&) = default;
 };

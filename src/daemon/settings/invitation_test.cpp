@@ -51,6 +51,28 @@ TEST(Invitation, carries_operators) {
     EXPECT_EQ(to_spec(invitation).operators, invitation.operators);
 }
 
+TEST(Invitation, carries_common_settings_before_what_older_daemons_read) {
+    Invitation invitation = small();
+    invitation.common = {{"ring_pause", "5s"}, {"zone_label", "dc"}};
+    const std::string text = format_invitation(invitation);
+    EXPECT_TRUE(text.ends_with("-." + format_invitation(small())));
+    EXPECT_EQ(parse_invitation("join: '" + text + "'"), invitation);
+    EXPECT_EQ(to_spec(invitation).ring_pause_ms, 5000);
+    for (std::size_t at = 4; at < text.find("gv1."); ++at) {
+        std::string changed = text;
+        changed[at] = changed[at] == 'x' ? 'y' : 'x';
+        EXPECT_NE(problem(changed), "accepted") << at;
+        EXPECT_NE(problem(text.substr(0, at)), "accepted") << at;
+    }
+}
+
+TEST(Invitation, sets_nothing_but_valid_common_settings) {
+    Invitation invitation = small();
+    invitation.common = {{"samples", "a=exec:rm"}, {"of_later", "1"}, {"ring_pause", "never"}};
+    const control::OverlaySpec spec = to_spec(invitation);
+    EXPECT_FALSE(spec.samples || spec.ring_pause_ms);
+}
+
 // The bytes are a promise to the hosts of other versions: this text never changes.
 TEST(Invitation, is_written_as_its_format_says) {
     EXPECT_EQ(
@@ -83,15 +105,16 @@ TEST(Invitation, cut_anywhere_is_told_to_be_cut) {
     const std::string token = format_invitation(small());
     for (std::size_t length = 8; length < token.size(); ++length) {
         EXPECT_EQ(problem(token.substr(0, length)),
-                  fmt::format("the token is cut short: {} of its {} characters are there", length,
-                              token.size()));
+                  fmt::format("the invitation is cut short: {} of its {} characters are there",
+                              length, token.size()));
     }
-    EXPECT_EQ(problem(token.substr(0, 6)), "the token is cut short: only 6 characters are there");
+    EXPECT_EQ(problem(token.substr(0, 6)),
+              "the invitation is cut short: only 6 characters are there");
 }
 
 TEST(Invitation, with_something_behind_it_is_told_to_be_too_long) {
     EXPECT_EQ(problem(format_invitation(small()) + "abc"),
-              "the token is too long: it has 3 characters after its end");
+              "the invitation is too long: it has 3 characters after its end");
 }
 
 TEST(Invitation, with_any_changed_character_is_refused) {
@@ -104,18 +127,19 @@ TEST(Invitation, with_any_changed_character_is_refused) {
     std::string changed = token;
     changed[30] = changed[30] == 'x' ? 'y' : 'x';
     EXPECT_EQ(problem(changed),
-              "the token is damaged: its checksum does not match, a character was changed");
+              "the invitation is damaged: its checksum does not match, a character was changed");
     changed[30] = '!';
-    EXPECT_EQ(problem(changed), "the token is damaged: character 31 does not belong in a token");
+    EXPECT_EQ(problem(changed),
+              "the invitation is damaged: character 31 does not belong in an invitation");
 }
 
 TEST(Invitation, other_things_are_told_apart) {
-    EXPECT_EQ(problem(""), "the token is empty");
+    EXPECT_EQ(problem(""), "the invitation is empty");
     EXPECT_EQ(problem("hello"),
               "this is not an invitation: it does not begin with 'gv1.' or 'gv2.'");
-    EXPECT_EQ(problem("gv3.AAAA"), "the token was made by a newer Grapevine");
+    EXPECT_EQ(problem("gv3.AAAA"), "the invitation was made by a newer Grapevine");
     EXPECT_EQ(problem(std::string(100'000, 'a')),
-              "the token has 100000 characters, more than any token");
+              "the invitation has 100000 characters, more than any invitation");
 }
 
 TEST(Invitation, a_refusal_never_repeats_the_token) {

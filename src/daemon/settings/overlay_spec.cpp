@@ -280,9 +280,10 @@ Outcome<void> check_seed(std::string_view seed) {
         has_only([](char c) { return is_alphanumeric(c) || c == '.' || c == '-' || c == '_'; });
     std::string_view problem;
     if (looks_like_invitation(seed)) {
-        return refuse(Refusal::Code::invalid, "an invitation is given in place of a seed",
-                      "use it with: grapevine agent --join TOKEN, or grapevine join TOKEN",
-                      "seeds");
+        return refuse(
+            Refusal::Code::invalid, "an invitation is given in place of a seed",
+            "use it with: grapevine agent --join INVITATION, or grapevine join INVITATION",
+            "seeds");
     }
     if (seed.empty()) {
         problem = "is empty: look for an extra comma, or a variable without a value";

@@ -25,6 +25,9 @@ const Key& key_of(const LiveSetting& setting) {
 std::unexpected<Refusal> no_live_setting(const std::string& name) {
     std::vector<std::string_view> names;
     for (const LiveSetting& setting : overlay::live_settings()) names.push_back(setting.name);
+    for (const Key& key : control::overlay_settings()) {
+        if (key.is_common && key.rollout == 0) names.push_back(key.last_name());
+    }
     if (find_key("overlay." + name) != nullptr) {
         return refuse(Refusal::Code::invalid,
                       fmt::format("'{}' cannot be changed in a running overlay", printable(name)),

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <map>
 
 #include "overlay/admission/reports.hpp"
+#include "wire/native/extensions.hpp"
 
 namespace grapevine::overlay {
 
@@ -55,6 +57,38 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
     return found;
 }
 
+std::optional<control::Condition> settings_condition(const Overlay& overlay) {
+    const protocol::Membership& membership = overlay.node().membership();
+    const auto ours = native::settings_mark_of(*membership.self_record());
+    if (!ours) return std::nullopt;
+    struct Party {
+        std::size_t size = 0;
+        std::string_view first_name;
+    };
+    std::map<std::uint32_t, Party> parties;
+    membership.for_each([&](const protocol::Member& member) {
+        const auto mark = native::settings_mark_of(*member.record);
+        if (!mark || !member.is_present()) return;
+        Party& party = parties[*mark];
+        if (party.size++ == 0 || member.record->name < party.first_name)
+            party.first_name = member.record->name;
+    });
+    const std::size_t our_size = parties[*ours].size;
+    parties.erase(*ours);
+    const auto largest =
+        std::ranges::max_element(parties, {}, [](const auto& each) { return each.second.size; });
+    if (largest == parties.end() || largest->second.size < our_size) return std::nullopt;
+    const std::string text = overlay.settings().common.value_or("");
+    return control::Condition{
+        control::ConditionKind::settings_differ,
+        {overlay.settings().name},
+        fmt::format("settings that must be equal on all members differ from those of '{}'; this "
+                    "host has {}",
+                    largest->second.first_name, text.empty() ? "the defaults" : text),
+        "compare 'grapevine info' on both hosts, then set them for all: grapevine config propose "
+        "SETTING=VALUE"};
+}
+
 std::optional<control::Condition> refusal_condition(Instant now, const Overlay& overlay) {
     const wire::Notice* const refused = overlay.node().notices().refused(now);
     const auto author =
@@ -68,7 +102,7 @@ std::optional<control::Condition> refusal_condition(Instant now, const Overlay& 
                     "because their signer {} is not one of its operators",
                     to_base64url(*author)),
         fmt::format(
-            "if that is a present operator, name it in the configuration, in a new token of "
+            "if that is a present operator, name it in the configuration, in a new invitation for "
             "--join, or with 'grapevine "
             "overlay change {} "
             "--operator KEY'; if a former one, run 'grapevine operator adopt' on an older member",

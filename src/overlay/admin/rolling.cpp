@@ -60,6 +60,14 @@ Outcome<std::uint64_t> Overlay::propose_settings(Instant now, const RolloutOrder
     return plan.epoch;
 }
 
+Outcome<void> Overlay::decide_common_settings(Instant now, Bytes body,
+                                              const crypto::Signer& signer) {
+    constexpr auto kKind = wire::NoticeKind::common;
+    wire::Notice notice =
+        protocol::make_notice(kKind, node_.notices().next_epoch(kKind), std::move(body));
+    return node(now)->notices(now)->propose(sign_notice(std::move(notice), signer));
+}
+
 Outcome<void> Overlay::take_settings_back(Instant now) {
     wire::Notice notice = GV_TRY(rollout_.take_back());
     return node(now)->notices(now)->propose(std::move(notice));

@@ -175,8 +175,10 @@ void Rollout::proposed(const RolloutPlan& plan) {
 
 Outcome<wire::Notice> Rollout::take_back() const {
     if (!plan_ || plan_->stage == RolloutStage::returned) {
-        return refuse(Refusal::Code::conflict, "there is no roll-out to undo",
-                      "see grapevine config status", "overlay");
+        return refuse(
+            Refusal::Code::conflict, "there is no roll-out to undo",
+            "see grapevine config status; to undo a common setting, propose its earlier value",
+            "overlay");
     }
     return notice_of(RolloutStage::returned);
 }

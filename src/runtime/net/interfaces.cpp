@@ -109,6 +109,8 @@ Outcome<std::vector<Interface>> list_interfaces() {
             Endpoint address{struct_at<decltype(Endpoint::ip)>(ip)};
             if (needs_scope(address)) address.scope = owner->index;
             owner->addresses.push_back({address, head.ifa_prefixlen});
+            if ((head.ifa_flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED)) != 0)
+                owner->passing.push_back(address);
         }
     };
     GV_TRY_VOID(read_netlink_list<ifinfomsg>(RTM_GETLINK, take_link));

@@ -23,6 +23,8 @@ struct Interface {
     bool is_loopback = false;
     bool can_multicast = true;
     std::vector<Subnet> addresses{};  ///< Link-local IPv6 addresses have `index` as their scope.
+    /// Those of `addresses` that will end by themselves: temporary or deprecated ones of IPv6.
+    std::vector<Endpoint> passing{};
 };
 
 /// All of them, by index.

@@ -15,14 +15,14 @@ Bytes encode_boot_key(const BootKeyBytes& key) {
     return extensions;
 }
 
-void append_operators_mark(Bytes& extensions, std::uint32_t mark) {
+namespace {
+
+void append_mark(Bytes& extensions, Extension kind, std::uint32_t mark) {
     Writer writer(extensions);
-    writer.integer(static_cast<std::uint8_t>(Extension::operators));
+    writer.integer(static_cast<std::uint8_t>(kind));
     writer.integer(std::uint8_t{sizeof(mark)});
     writer.integer(mark);
 }
-
-namespace {
 
 /// Empty if the record has none.
 ByteView extension_of(const MemberRecord& record, Extension wanted) {
@@ -38,6 +38,11 @@ ByteView extension_of(const MemberRecord& record, Extension wanted) {
     return {};
 }
 
+std::optional<std::uint32_t> mark_of(const MemberRecord& record, Extension kind) {
+    const auto mark = Reader(extension_of(record, kind)).integer<std::uint32_t>("mark");
+    return mark ? std::optional(*mark) : std::nullopt;
+}
+
 }  // namespace
 
 std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record) {
@@ -48,10 +53,20 @@ std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record) {
     return key;
 }
 
+void append_operators_mark(Bytes& extensions, std::uint32_t mark) {
+    append_mark(extensions, Extension::operators, mark);
+}
+
 std::optional<std::uint32_t> operators_mark_of(const MemberRecord& record) {
-    const auto mark =
-        Reader(extension_of(record, Extension::operators)).integer<std::uint32_t>("mark");
-    return mark ? std::optional(*mark) : std::nullopt;
+    return mark_of(record, Extension::operators);
+}
+
+void append_settings_mark(Bytes& extensions, std::uint32_t mark) {
+    append_mark(extensions, Extension::settings, mark);
+}
+
+std::optional<std::uint32_t> settings_mark_of(const MemberRecord& record) {
+    return mark_of(record, Extension::settings);
 }
 
 }  // namespace grapevine::wire::native

@@ -14,6 +14,7 @@ namespace grapevine::wire::native {
 enum class Extension : std::uint8_t {
     boot_key = 1,   ///< The public half of the key pair of this boot: X25519, 32 bytes.
     operators = 2,  ///< The member knows admission, and names the operators with this mark.
+    settings = 3,   ///< A hash of the settings that must be equal on all members.
 };
 
 using BootKeyBytes = std::array<std::uint8_t, 32>;
@@ -26,5 +27,8 @@ std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record);
 
 void append_operators_mark(Bytes& extensions, std::uint32_t mark);
 std::optional<std::uint32_t> operators_mark_of(const MemberRecord& record);
+
+void append_settings_mark(Bytes& extensions, std::uint32_t mark);
+std::optional<std::uint32_t> settings_mark_of(const MemberRecord& record);
 
 }  // namespace grapevine::wire::native

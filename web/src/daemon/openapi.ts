@@ -82,6 +82,11 @@ export interface components {
             limit: number;
             since_ms: number;
         };
+        OverlaySetting: {
+            name: string;
+            value: string;
+            source: "stored" | "configuration" | "overlay";
+        };
         Overlay: {
             name: string;
             protocol: "grapevine" | "gossiperl" | "";
@@ -114,6 +119,7 @@ export interface components {
             counters: {
                 [key: string]: number;
             };
+            settings?: components["schemas"]["OverlaySetting"][];
             shared_service_files?: string[];
         };
         OverlayList: {
@@ -1179,6 +1185,7 @@ export interface components {
                 running?: number;
                 intervals: number;
             }[];
+            common?: components["schemas"]["Labels"];
         };
         ConfigOrder: {
             settings: {
@@ -1349,6 +1356,7 @@ export type Metrics = components['schemas']['Metrics'];
 export type OpenApiDocument = components['schemas']['OpenApiDocument'];
 export type SeedReport = components['schemas']['SeedReport'];
 export type Pressure = components['schemas']['Pressure'];
+export type OverlaySetting = components['schemas']['OverlaySetting'];
 export type Overlay = components['schemas']['Overlay'];
 export type OverlayList = components['schemas']['OverlayList'];
 export type OverlaySpec = components['schemas']['OverlaySpec'];

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/limits.hpp"
+#include "daemon/pump/admin/common_watch.hpp"
 #include "daemon/pump/admin/operator_signer.hpp"
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/rollout_settings.hpp"
@@ -292,6 +293,8 @@ control::RolloutView AdminRequests::rollout() const {
             std::chrono::duration_cast<std::chrono::milliseconds>(plan->health_interval).count();
         view.settings = rollout_settings(*plan);
     }
+    const CommonSettings common = decided_common_settings(overlay_.node());
+    view.common.assign(common.begin(), common.end());
     if (view.epoch == 0) return view;
     for (const Rollout::Standing& standing : rollout.standings(overlay_.node())) {
         view.members.push_back(
@@ -302,11 +305,29 @@ control::RolloutView AdminRequests::rollout() const {
 
 Outcome<control::Decided<control::RolloutView>> AdminRequests::propose_rollout(
     const control::ProposeRollout& wanted) {
+    if (has_common_setting(wanted.settings)) return decide_common_settings(wanted);
     overlay::RolloutOrder order = GV_TRY(rollout_order(wanted));
     const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
     std::memcpy(&order.salt, signer.random().data(), sizeof(order.salt));
     const auto proposed = overlay_.propose_settings(pump_.loop.now(), order, signer);
     if (!proposed) return signer.answer<control::RolloutView>(proposed.error());
+    pump_.drain_change();
+    return rollout();
+}
+
+Outcome<control::Decided<control::RolloutView>> AdminRequests::decide_common_settings(
+    const control::ProposeRollout& wanted) {
+    if (wanted.canary_permille || wanted.health_interval_ms) {
+        return refuse(Refusal::Code::invalid,
+                      "these settings must be equal on all members, so no canary can try them",
+                      "leave out the share of canaries and the health interval", "settings");
+    }
+    const CommonSettings next =
+        GV_TRY(changed_common_settings(decided_common_settings(overlay_.node()), wanted.settings));
+    const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
+    const auto decided =
+        overlay_.decide_common_settings(pump_.loop.now(), encode_common_settings(next), signer);
+    if (!decided) return signer.answer<control::RolloutView>(decided.error());
     pump_.drain_change();
     return rollout();
 }

@@ -56,6 +56,8 @@ public:
     void log_settings(const overlay::Overlay::ConfigChanged& changed) const;
 
 private:
+    Outcome<control::Decided<control::RolloutView>> decide_common_settings(
+        const control::ProposeRollout& wanted);
     [[nodiscard]] Outcome<MemberId> find_awaited(const std::string& member) const;
     Outcome<control::Decided<control::SummaryView>> set_checked_summary(
         const control::SetSummary& wanted);

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "daemon/dns_listener.hpp"
+
+namespace grapevine::daemon {
+
+/// The DNS listeners of the daemon: that of `dns.bind`, and that of `grapevine dns enable`. The
+/// address of the second is stored, which needs no change of a file that configuration management
+/// may write again. The host's resolver asks there, so it is served whatever `dns.bind` says later.
+class DnsSwitch {
+public:
+    /// All of them outlive it.
+    DnsSwitch(runtime::Loop& loop, Host& host, StoreGate& store, const DnsConfig& config)
+        : loop_(loop), host_(host), store_(store), config_(config) {}
+
+    /// Refuses a configured address that cannot be bound. A stored one becomes a condition.
+    Outcome<void> start();
+    /// Stores the address of `listener`, and first opens one on loopback if there is none. A
+    /// refusal changes nothing.
+    Outcome<void> switch_on();
+    Outcome<void> switch_off();
+    /// Tries a stored address again that could not be bound. Call it every second.
+    void add_conditions(std::vector<control::Condition>& found);
+    /// The daemon ends.
+    void stop();
+
+    /// The one that the resolver asks; null if there is none.
+    [[nodiscard]] const DnsListener* listener() const {
+        return enabled_ ? enabled_.get() : configured_.get();
+    }
+
+private:
+    /// Opens the stored address, unless it is open.
+    Outcome<void> serve_stored();
+    Outcome<void> listen_on(const std::string& address);
+    Outcome<void> save(const std::string& address);
+
+    runtime::Loop& loop_;
+    Host& host_;
+    StoreGate& store_;
+    const DnsConfig& config_;
+    std::string stored_;  ///< Empty: none.
+    std::unique_ptr<DnsListener> configured_;
+    std::unique_ptr<DnsListener> enabled_;
+};
+
+}  // namespace grapevine::daemon
