@@ -13,8 +13,8 @@ import { kDist } from "./support/page_server.ts";
 
 const kWeightMaxBytes = 500_000;
 const kLongName = "service-with-the-longest-name-that-daemons-accept-".padEnd(63, "x");
-const kPages = ["", "/members", "/services", "/events", "/state", "/aggregates", "/queries", "/sql", "/members/beta",
-  `/services/${kLongName}`];
+const kPages = ["", "/members", "/services", "/events", "/state", "/aggregates", "/queries", "/sql", "/gossip",
+  "/members/beta", `/services/${kLongName}`];
 
 let followed: string;
 const bed = new Bed((daemons) => daemons.group(["alpha", "beta"]), async () => {
@@ -30,7 +30,7 @@ const bed = new Bed((daemons) => daemons.group(["alpha", "beta"]), async () => {
   followed = `${event.publisher}/${event.epoch}/${event.sequence}`;
 });
 
-const open = (options = {}) => openPage(bed.browser, bed.server.url, bed.daemon.token, "#/o/demo", options);
+const open = (options = {}) => openPage(bed.browser, bed.server.url, bed.daemon.token, "#/o/demo/gossip", options);
 
 /** Opens a page of the overlay in the same document, and waits for its first requests. */
 async function goTo(page: Page, part: string): Promise<void> {
@@ -82,7 +82,6 @@ test("the wheel scrolls the page over the graph, and zooms with Ctrl", async () 
   const canvas = page.locator(".graph canvas");
   const scale = () => canvas.evaluate((element) => (element as unknown as { __zoom: { k: number } }).__zoom.k);
   await page.getByText("2 alive").waitFor();
-  await page.getByRole("region", { name: "History" }).getByRole("listitem").first().waitFor();
   await canvas.hover();
   const [before, top] = [await scale(), await page.evaluate(() => scrollY)];
   await page.mouse.wheel(0, -60);

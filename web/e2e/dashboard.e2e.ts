@@ -180,7 +180,7 @@ test("a record that is set is on the page of the member", async () => {
 });
 
 test("a value that is too long is not cut, and its error stands in the dialog", async () => {
-  const seen = await open("#/o/demo", ["/topology", "/record/long"]);
+  const seen = await open("#/o/demo/gossip", ["/topology", "/record/long"]);
   const dialog = seen.page.getByRole("dialog");
   await seen.page.getByRole("button", { name: "Set record …" }).click();
   await dialog.getByLabel("Key").fill("long");
@@ -197,21 +197,22 @@ test("a gossiperl overlay has an overview without a verdict", async () => {
   const server = await pageOf(old.url);
   onTestFinished(() => server.stop());
   const seen = await openPage(bed.browser, server.url, old.token, "#/o/old");
-  await seen.page.getByText("1 alive").waitFor();
-  await seen.page.getByRole("region", { name: "This member", exact: true }).waitFor();
   await seen.page.getByText("Nothing is recorded for this time.").waitFor();
   expect(await seen.page.locator("main").getByText(/Loading/).or(seen.page.locator(".problem:visible")).allTextContents()).toEqual([]);
   await picture(seen.page, "gossiperl");
+  await seen.page.getByRole("link", { name: "Gossip", exact: true }).click();
+  await seen.page.getByText("1 alive").waitFor();
+  await seen.page.getByRole("region", { name: "This member", exact: true }).waitFor();
   await closeClean(seen);
 });
 
 test("an invitation is shown as text and as a QR code", async () => {
-  const seen = await open("#/o/demo");
+  const seen = await open("#/o/demo/gossip");
   const { page } = seen;
   await page.getByRole("button", { name: "Invite …" }).click();
   await page.getByRole("button", { name: "Create the invitation" }).click();
   await page.getByRole("img", { name: "The invitation as a QR code" }).waitFor();
-  expect(await page.getByLabel("Invitation", { exact: true }).inputValue()).toMatch(/^gv1\./);
+  expect(await page.getByLabel("Invitation", { exact: true }).inputValue()).toMatch(/^gvs\.[\w-]+\.gv1\./);
   await picture(page, "invitation");
   await page.keyboard.press("Escape");
   await page.getByRole("dialog").waitFor({ state: "detached" });
@@ -227,6 +228,8 @@ test("an overlay is created and left, after a question", async () => {
   await page.getByLabel("Address for UDP").fill("127.0.0.1:0");
   await page.getByRole("button", { name: "Create", exact: true }).click();
   await page.getByRole("heading", { name: "second" }).waitFor();
+  expect(await page.getByRole("button", { name: "Leave …" }).count()).toBe(0);
+  await page.getByRole("link", { name: "Gossip", exact: true }).click();
   await page.getByRole("button", { name: "Leave …" }).click();
   await page.getByRole("button", { name: "Cancel" }).click();
   expect((await alpha.ask<{ state: string }>("GET", "/v1/overlays/second")).state).toBe("running");
@@ -239,22 +242,37 @@ test("an overlay is created and left, after a question", async () => {
   await closeClean(seen);
 });
 
+test("a service that is missed can be retired from its card", async () => {
+  await alpha.ask("PUT", "/v1/overlays/demo/services/old-shop", { needs: 1 });
+  const seen = await open("#/o/demo");
+  const { page } = seen;
+  await page.getByRole("region", { name: "Services" }).getByText("old-shop").waitFor();
+  await expect.poll(async () => JSON.stringify(await beta.ask("GET", "/v1/overlays/demo/status"))).toContain('"needs":1');
+  await alpha.ask("DELETE", "/v1/overlays/demo/services/old-shop");
+  await page.getByRole("button", { name: "Retire …" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Retire" }).click();
+  await page.getByRole("heading", { name: "All is well in demo" }).waitFor();
+  await closeClean(seen);
+});
+
 test("a killed member is soon shown as dead, and can be forgotten", async () => {
   const seen = await open("#/o/demo");
   const { page } = seen;
   await noteItems(page);
   await page.getByRole("heading", { name: "demo" }).waitFor();
-  await page.getByText("5 alive").waitFor();
+  await page.getByText("5 of 5").waitFor();
   const gamma = bed.daemons.all.find((daemon) => daemon.name === "gamma");
   gamma?.kill();
   const delay = await delayOf(page, ".fault h3", "gamma", ['"kind":"died"', '"gamma"']);
   console.log(`from a death in the daemon to its frame: ${delay} ms`);
   if (isTimed) expect(delay).toBeLessThan(kDeathSeenWithinMs);
+  await page.getByRole("button", { name: "Retire …" }).waitFor();
+  await picture(page, "overview");
+  await page.getByRole("link", { name: "Gossip", exact: true }).click();
   await page.getByText("1 dead").waitFor();
   await page.getByText("no view differed").waitFor();
-  await picture(page, "overview");
-  await page.locator(".charts").scrollIntoViewIfNeeded();
-  await picture(page, "overview-charts");
+  await picture(page, "gossip");
+  await page.getByRole("link", { name: "Overview" }).click();
   await page.getByRole("region", { name: "History" }).getByRole("link", { name: "gamma died" }).click();
   await page.getByRole("button", { name: "Forget …" }).click();
   await page.getByRole("button", { name: "Forget", exact: true }).click();

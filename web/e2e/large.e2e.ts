@@ -114,7 +114,7 @@ async function expectFullRate(page: Page, work: "move the graph" | "scroll the t
 
 test("1,000 members are drawn while the picture moves", async () => {
   const fake = await fakeOf(1_000);
-  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/gossip");
   await seen.page.getByText(/9\d\d alive/).waitFor();
   const started = Date.now();
   if (isTimed) await pause(2_000); // The layout needs 160 steps of some milliseconds.
@@ -247,7 +247,7 @@ test("a service lists ten outages, its incident, and the time that is unknown", 
 
 test("while the daemon is stopped, pages open that were not open before", async () => {
   const fake = await fakeOf(3);
-  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/gossip");
   const { page } = seen;
   await page.getByText("3 alive").waitFor();
   fake.stop();
@@ -265,7 +265,7 @@ test("a gossiperl overlay lists deaths and returns from the stream", async () =>
   const fake = await fakeOf(20);
   fake.overlay.protocol = "gossiperl";
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
-  await seen.page.getByText(/\d+ alive/).first().waitFor();
+  await seen.page.getByRole("heading", { name: "big", level: 1 }).waitFor();
   await fake.subscribed("members");
   const changes = seen.page.getByRole("region", { name: "History" }).getByRole("link");
   const member = fake.members[5];
@@ -278,7 +278,7 @@ test("a gossiperl overlay lists deaths and returns from the stream", async () =>
 
 test("a missed item is reported, and the members are loaded again", async () => {
   const fake = await fakeOf(20);
-  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/gossip");
   await seen.page.getByText(/\d+ alive/).first().waitFor();
   await fake.subscribed("members");
   const first = fake.members[3];

@@ -8,13 +8,14 @@ import { signal } from "@preact/signals";
  */
 export const kOverlayPages = {
   overview: "Overview",
-  members: "Members",
   services: "Services",
+  members: "Members",
   events: "Events",
   state: "State",
   aggregates: "Aggregates",
   queries: "Queries",
   sql: "SQL",
+  gossip: "Gossip",
 };
 export type OverlayPage = keyof typeof kOverlayPages;
 

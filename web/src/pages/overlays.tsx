@@ -50,7 +50,7 @@ function CreateOverlay({ onClose }: { onClose: () => void }) {
         await request("POST", "/v1/overlays", { body: { name, bind, profile } });
         go(overlayAddress(name));
       }}>
-      <p>A new group with its own key. Invite other hosts on its page.</p>
+      <p>A new group with its own key. Invite other hosts on its page Gossip.</p>
       <TextField label="Name" required pattern="[a-z0-9._\-]+" value={name} onText={setName} />
       <TextField label="Address for UDP; port 0 means any free port" required value={bind} onText={setBind} />
       <Choice label="Speed of failure detection" value={profile} onChoose={setProfile} options={[

@@ -91,7 +91,7 @@ export function GraphCard({ store }: { store: OverlayStore }) {
   return (
     <section class="card graph-card" aria-labelledby="graph-title">
       <div class="row title">
-        <h3 id="graph-title">Members</h3>
+        <h2 id="graph-title">Members</h2>
         <span class="spring" />
         <Choice label="Grouped by" class="quiet" value={arrangement} onChoose={setArrangement} options={[
           ["zone", "zone"],

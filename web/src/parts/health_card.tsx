@@ -112,7 +112,7 @@ export function HealthCard({ store }: { store: OverlayStore }) {
   if (overlay === null) return <section class="card"><p role="status">Loading …</p></section>;
   return (
     <section class="card" aria-labelledby="health-title">
-      <h3 id="health-title">This member</h3>
+      <h2 id="health-title">This member</h2>
       <dl class="facts">
         <dt>Name</dt><dd>{overlay.member_name}, {overlay.bind}, incarnation {overlay.incarnation}</dd>
         {store.isGossiperl ? <><dt>Protocol</dt><dd>gossiperl, {overlay.cipher}</dd></>

@@ -63,7 +63,7 @@ export function Invitation({ store, onClose }: { store: OverlayStore; onClose: (
       ) : (
         <div class="stack">
           <QrCode text={token} />
-          <p>On the new host: <code>grapevine join TOKEN</code>, or <code>grapevine agent --join TOKEN</code></p>
+          <p>On the new host: <code>grapevine join INVITATION</code></p>
           <textarea readOnly rows={4} aria-label="Invitation" value={token}
             onFocus={(event) => event.currentTarget.select()} />
           <div class="row end">

@@ -25,11 +25,31 @@ export function problemsOf(problems: readonly OverlayProblem[], name: string): O
   return problems.filter((each) => each.service === name || each.consequences.some(({ service }) => service === name));
 }
 
+/** The dismissal of a problem of hosts retires them. */
 function dismiss(store: OverlayStore, { id, text, service }: OverlayProblem): void {
-  const effect = service === undefined ? "Its hosts are retired until they return." : "Its crashed instances are deregistered.";
+  const ask = () => store.request("POST", ["status", "dismissals"], { body: { problem: id } });
+  if (service === undefined) {
+    confirmAndDo({ title: "Retire these hosts?", button: "Retire",
+      text: `"${text}" is removed from the list on all hosts. No host expects these hosts any more, until they return.` },
+    "The hosts are retired.", ask);
+    return;
+  }
   confirmAndDo({ title: "Dismiss this problem?", button: "Dismiss",
-    text: `"${text}" is removed from the list on all hosts. ${effect} The problem stays in the history.` },
-  "The problem is dismissed.", () => store.request("POST", ["status", "dismissals"], { body: { problem: id } }));
+    text: `"${text}" is removed from the list on all hosts. Its crashed instances are deregistered. The problem stays in the history.` },
+  "The problem is dismissed.", ask);
+}
+
+/** The service of a problem that lasts until the service has an instance again, or is retired. */
+function missedService(store: OverlayStore, { kind, service }: OverlayProblem): string | undefined {
+  const tally = store.status.value?.services.find(({ name }) => name === service);
+  const isMissed = kind === "service_short" || (kind === "service_crashed" && (tally?.needs ?? 0) > 0);
+  return isMissed && tally?.available === 0 ? service : undefined;
+}
+
+function retire(store: OverlayStore, service: string): void {
+  confirmAndDo({ title: `Retire ${service}?`, button: "Retire",
+    text: `No host expects ${service} any more, until it is registered again. Its alerts end.` },
+  `${service} is retired.`, () => store.request("POST", ["retirements"], { body: { names: [service], kind: "service" } }));
 }
 
 /** A command at the end of a cure is selected with one click. */
@@ -62,6 +82,7 @@ function ProblemItem({ store, problem, isWhole }: { store: OverlayStore; problem
   const [isOpen, setOpen] = useState(false);
   const titleId = useId();
   const { severity, consequences } = problem;
+  const missed = missedService(store, problem);
   return (
     <li class={isOpen || isWhole ? "fault" : "fault short"} aria-labelledby={titleId}>
       <Mark tone={severity} label={severity} />
@@ -85,7 +106,12 @@ function ProblemItem({ store, problem, isWhole }: { store: OverlayStore; problem
         <Cure text={problem.cure} />
         <span class="tools">
           {problem.is_dismissable && may("publish") && (
-            <button type="button" class="plain" aria-describedby={titleId} onClick={() => dismiss(store, problem)}>Dismiss …</button>
+            <button type="button" class="plain" aria-describedby={titleId} onClick={() => dismiss(store, problem)}>
+              {problem.service === undefined ? "Retire …" : "Dismiss …"}
+            </button>
+          )}
+          {missed !== undefined && may("admin") && (
+            <button type="button" class="plain" aria-describedby={titleId} onClick={() => retire(store, missed)}>Retire …</button>
           )}
           <button type="button" class="plain" aria-describedby={titleId} aria-expanded={isOpen}
             onClick={() => setOpen(!isOpen)}>Details</button>

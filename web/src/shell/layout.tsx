@@ -14,12 +14,24 @@ import { Frame, Header, NoSuchPage, Place } from "./frame";
 import { Login } from "./login";
 import { OverlayFrame } from "./overlay";
 
-function OverlayTabs({ overlay, part }: OverlayRoute) {
+function Lessons({ now }: { now: Route }) {
+  return (
+    <>
+      <Place address="#/lab" isCurrent={now.page === "lab"}>Lab</Place>
+      <Place address="#/walk" isCurrent={now.page === "walk"}>Walk</Place>
+    </>
+  );
+}
+
+function OverlayTabs({ now }: { now: OverlayRoute }) {
+  const { overlay, part } = now;
   return (
     <nav class="tabs" aria-label={`Pages of ${overlay}`}>
       {Object.entries(kOverlayPages).map(([name, title]) => (
         <Place key={name} address={overlayAddress(overlay, name as OverlayPage)} isCurrent={name === part}>{title}</Place>
       ))}
+      <span class="spring" />
+      <Lessons now={now} />
     </nav>
   );
 }
@@ -44,13 +56,12 @@ function DaemonHeader({ now }: { now: Route }) {
     <Header places={
       <>
         <Place address="#/" isCurrent={now.page === "overlays"}>Overlays</Place>
-        {shown !== null && <a href={overlayAddress(shown.overlay)} aria-current="true">{shown.overlay}</a>}
-        <Place address="#/lab" isCurrent={now.page === "lab"}>Lab</Place>
-        <Place address="#/walk" isCurrent={now.page === "walk"}>Walk</Place>
+        {shown === null ? <Lessons now={now} />
+          : <a href={overlayAddress(shown.overlay)} aria-current="true">{shown.overlay}</a>}
       </>
     }>
       {session.value !== null && <button type="button" onClick={() => void logOut()}>Log out</button>}
-      {shown !== null && <OverlayTabs {...shown} />}
+      {shown !== null && <OverlayTabs now={shown} />}
       <Silence />
     </Header>
   );
