@@ -1,7 +1,6 @@
 all:
   vars:
     grapevine_package: grapevine.deb
-    grapevine_seeds: [alpha.example, beta.example]
   hosts:
     alpha.example:
   children:

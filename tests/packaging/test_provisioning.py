@@ -23,16 +23,17 @@ CONFIG = "/etc/grapevine/grapevine.toml"
 PID = "systemctl show --value -p MainPID grapevine"
 COOKBOOK = CHECKOUT / "examples/chef/grapevine"
 KEY, OTHER_KEY = (output_of(BINARY, "keys", "generate") for _ in range(2))
+SEEDS: dict[str, object] = {"seeds": ["alpha.example", "beta.example"]}
 PASSWORD = "password-of-a-check"
 # Parts of the keys, so that a key that is cut short is found too.
-SECRETS = (KEY[2:22], OTHER_KEY[2:22], PASSWORD)
+SECRETS = [KEY[2:22], OTHER_KEY[2:22], PASSWORD]
 RESOURCES = contextlib.ExitStack()
 
 
 def play(machine: Machine, *flags: str, **variables: object) -> tuple[int | None, str]:
     """The number of changes, or None after a failure; and the most detailed output."""
     (machine.root / "srv/ansible/test.json").write_text(
-        json.dumps({f"grapevine_{name}": value for name, value in variables.items()}))
+        json.dumps({f"grapevine_{name}": value for name, value in {**SEEDS, **variables}.items()}))
     done = machine.attempt(f"""cd /srv/ansible; export LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1
         ansible-playbook -i inventory.yml site.yml -e @secrets.yml --vault-password-file password \
             -e @test.json -c local --limit $HOSTNAME.example --diff -vvv {shlex.join(flags)}""")
@@ -125,6 +126,43 @@ def test_a_bad_key_fails_the_run() -> None:
     check_changes("with the right key it joins again", beta)
 
 
+def test_admission_is_switched_on_and_no_run_locks_a_host_out() -> None:
+    alpha, beta = site()
+    operators = [alpha.run("grapevine operator new --out /srv/ops.key 2>/dev/null").strip()]
+    rule = "grapevine {} --operator-key /srv/ops.key"
+    for machine in (alpha, beta):
+        check_changes("the operator is named", machine, operators=operators)
+    alpha.run(rule.format("admit '*'") + " && " + rule.format("admission enforce"))
+    check_changes("admission is required", beta, operators=operators, admission=True)
+    check_fails("a run without the operator is refused", "operators", beta)
+    invitation = alpha.run(rule.format("invite") + " 2>/dev/null").strip()
+    beta.run("systemctl stop grapevine && rm /var/lib/grapevine/state.db*")
+    check_changes("a host with a new disk joins by an invitation", beta, operators=operators,
+                  admission=True, invitation=invitation)
+
+
+def test_the_short_way_needs_only_an_invitation() -> None:
+    alpha, beta = site()
+    for machine in (alpha, beta):
+        machine.run(f"systemctl stop grapevine && rm /var/lib/grapevine/state.db* && : > {CONFIG}"
+                    " && systemctl start grapevine")
+    invitation = alpha.run("grapevine init prod --uses 50 2>/dev/null").split()[2]
+    SECRETS.append(invitation[-40:-10])
+    short: dict[str, object] = {"key": "", "seeds": [], "invitation": invitation}
+    check_fails("a damaged invitation is explained", "cut short", beta,
+                **(short | {"invitation": invitation[:-5]}))
+    check_changes("a host joins", beta, **short)
+    check_changes("the first host gets its file", alpha, **short)
+    for machine in (alpha, beta):
+        changes, said = play(machine, **short)
+        check(changes == 0, "a second run changes nothing", said[-4000:])
+    check_fails("a host without a resolver is told so", "install systemd-resolved", beta, dns=True,
+                **short)
+    check_changes("settings of the overlay add to it", beta, **short,
+                  settings="[overlay.prod]\nservice_policy = 'all'\n")
+    alpha.run("grapevine service wait web --timeout 60s")
+
+
 def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
     for name in ("metadata.rb", "attributes/default.rb", "recipes/default.rb"):
         output_of("ruby", "-c", COOKBOOK / name)
@@ -138,11 +176,13 @@ def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
     alpha, _ = site()
     (alpha.root / "srv/chef.toml").write_text(output_of(
         "ruby", "-C", COOKBOOK, "-rerb", "-rjson", "-e", render,
-        NODE=json.dumps({**node, "key": KEY})))
+        NODE=json.dumps({**node, **SEEDS, "key": KEY, "admission": True,
+                         "operators": [KEY.partition(":")[2]]})))
     (alpha.root / "srv/chef.d").mkdir()
     (alpha.root / "srv/chef.d/web.toml").write_text(node["services"]["web"])
     shown = alpha.run("grapevine agent --check --config /srv/chef.toml --services /srv/chef.d")
     check("beta.example" in shown, "the configuration has the seeds", shown)
+    check("required" in shown, "the configuration requires admission", shown)
     tell("not run: Chef itself")
 
 

@@ -1,6 +1,6 @@
-# docs/guide/configuration-management.md explains these. The first two are required.
+# docs/guide/configuration-management.md explains these. The first is required.
 default['grapevine']['package'] = ''
-default['grapevine']['seeds'] = []
+default['grapevine']['dns'] = false
 default['grapevine']['overlay'] = 'prod'
 default['grapevine']['settings'] = <<~TOML
   [http]
@@ -9,3 +9,7 @@ TOML
 default['grapevine']['services'] = {}
 default['grapevine']['members_min'] = 2
 default['grapevine']['join_seconds'] = 60
+# With a key in the data bag, these write the whole overlay into the configuration.
+default['grapevine']['seeds'] = []
+default['grapevine']['operators'] = []
+default['grapevine']['admission'] = false

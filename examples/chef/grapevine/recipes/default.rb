@@ -1,11 +1,14 @@
 wanted = node['grapevine']
-%w[package seeds].each do |required|
-  raise "Set the attribute grapevine.#{required}." if wanted[required].empty?
-end
+raise 'Set the attribute grapevine.package.' if wanted['package'].empty?
 
 # Not an attribute: the Chef server stores those unencrypted, and other nodes can search them.
-overlay_key = data_bag_item('grapevine', wanted['overlay'])['key']
-raise "Add 'key' to the item #{wanted['overlay']} of the data bag grapevine." unless overlay_key
+secrets = data_bag_item('grapevine', wanted['overlay'])
+overlay_key = secrets['key']
+invitation = secrets['invitation']
+unless invitation || overlay_key
+  raise "Add 'invitation' to the item #{wanted['overlay']} of the data bag grapevine."
+end
+raise 'Set the attribute grapevine.seeds.' if !invitation && wanted['seeds'].empty?
 
 deb = '/var/cache/grapevine.deb'
 
@@ -23,7 +26,8 @@ end
 template '/etc/grapevine/grapevine.toml' do
   source 'grapevine.toml.erb'
   variables(settings: wanted['settings'], overlay: wanted['overlay'], key: overlay_key,
-            seeds: wanted['seeds'].to_a)
+            seeds: wanted['seeds'].to_a, operators: wanted['operators'].to_a,
+            admission: wanted['admission'])
   owner 'grapevine'
   group 'root'
   mode '0600'
@@ -37,6 +41,27 @@ end
 
 service 'grapevine' do
   action %i[enable start]
+end
+
+# A host that has retired answers with another error, and stays out.
+must_join = lambda do
+  asked = shell_out('grapevine', 'admission', '--overlay', wanted['overlay'], '--json')
+  next asked.exitstatus == 4 if asked.error?
+
+  standing = JSON.parse(asked.stdout)
+  !standing['refusal'].to_s.empty? || (standing['mode'] == 'off' && standing['hosts'].length < 2)
+end
+
+execute 'join with the invitation' do
+  command ['grapevine', 'join', '-', '--timeout', "#{wanted['join_seconds']}s"]
+  input invitation.to_s
+  sensitive true
+  only_if { invitation && must_join.call }
+end
+
+# It changes nothing if the names resolve already.
+execute 'grapevine dns enable' do
+  only_if { wanted['dns'] }
 end
 
 wanted['services'].each do |id, definition|

@@ -2,9 +2,8 @@
   ansible.builtin.assert:
     that:
       - grapevine_package | length > 0
-      - grapevine_key | length > 0
-      - grapevine_seeds | length > 0
-    fail_msg: Set grapevine_package, grapevine_key and grapevine_seeds.
+      - grapevine_invitation | length > 0 or (grapevine_key | length > 0 and grapevine_seeds | length > 0)
+    fail_msg: Set grapevine_package and grapevine_invitation; or grapevine_key and grapevine_seeds.
     quiet: true
 
 - name: Copy the package
@@ -43,6 +42,43 @@
     name: grapevine
     enabled: true
     state: "{{ 'restarted' if grapevine_configuration is changed else 'started' }}"
+
+- name: Ask whether the host is a member
+  ansible.builtin.command: grapevine admission --overlay {{ grapevine_overlay | quote }} --json
+  register: grapevine_standing
+  changed_when: false
+  failed_when: false
+  when: grapevine_invitation is truthy
+
+# A host that has retired answers with another error, and stays out.
+- name: Join with the invitation
+  when:
+    - grapevine_invitation is truthy
+    - not ansible_check_mode
+    - >-
+      grapevine_standing.rc == 4 or (grapevine_standing.rc == 0 and
+      ((grapevine_standing.stdout | from_json).refusal | default('') is truthy or
+       (grapevine_standing.stdout | from_json).hosts | length < 2 and
+       (grapevine_standing.stdout | from_json).mode == 'off'))
+  block:
+    - name: Give the invitation to the daemon
+      ansible.builtin.command:
+        cmd: grapevine join - --timeout {{ grapevine_join_seconds }}s
+        stdin: "{{ grapevine_invitation }}"
+      register: grapevine_joining
+      changed_when: true
+      no_log: true
+  rescue:
+    # The errors of `join` never repeat the invitation.
+    - name: Show why the host has not joined
+      ansible.builtin.fail:
+        msg: "{{ grapevine_joining.stderr | default(grapevine_joining.msg) }}"
+
+- name: Let programs find services by name
+  ansible.builtin.command: grapevine dns enable --json
+  register: grapevine_resolver
+  changed_when: grapevine_resolver.rc == 0 and (grapevine_resolver.stdout | from_json).is_changed
+  when: grapevine_dns | bool
 
 # A health check can contain a password.
 - name: Register services
