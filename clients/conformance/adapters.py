@@ -234,7 +234,8 @@ def only_the_status_503_is_repeated(caller: Caller) -> None:
 
 def a_slow_answer_of_a_draining_instance_arrives(caller: Caller) -> None:
     # The first answer takes longer than the two seconds that connecting may take.
-    for method, instances, seconds in (("GET", 1, 2.2), ("GET", 2, 0.2), ("POST", 2, 0.2)):
+    for method, instances, seconds in (("GET", 1, 2.2), ("GET", 2, 0.2), ("POST", 2, 0.2),
+                                       ("PUT", 2, 0.2), ("DELETE", 2, 0.2)):
         caller.begin(method, name := caller.service(instances), "hold/hang-up")
         port, release = caller.wait_until_held()
         caller.world.http("a", f"services/{name}-{port}", "DELETE")
@@ -242,8 +243,8 @@ def a_slow_answer_of_a_draining_instance_arrives(caller: Caller) -> None:
         time.sleep(seconds)
         release.set()
         arrivals = caller.finish({"status": 200, "body": "hold"})
-        if method == "POST":
-            same("arrivals of a POST", len(arrivals), 1)
+        if method != "GET":
+            same(f"arrivals of a {method}", len(arrivals), 1)
 
 
 def the_last_128_names_are_kept(caller: Caller) -> None:

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// backup is a second line of attempts, beside a request whose instance has left the list. That
+// backup is a second line of attempts, beside a read whose instance has left the list. That
 // instance may have lost its power, or it may drain and still answer. So the first answer counts.
 type backup struct {
 	stopWaiting context.CancelFunc // For another instance.

@@ -69,6 +69,11 @@ func idempotencyOf(request *http.Request) Idempotency {
 	return NotIdempotent
 }
 
+// isWrite is true of idempotent requests that may be repeated, but must not overlap.
+func isWrite(request *http.Request) bool {
+	return request.Method == "PUT" || request.Method == "DELETE"
+}
+
 // headerForPool says what the pool may repeat. It sends a request to the same instance again if a
 // kept connection turns out to be closed: a GET always, others if the map has one of these keys.
 // That adds to our own repetitions, so we ask for it only if no other instance can be tried.
@@ -100,7 +105,7 @@ func (e *exchange) tryFrom(ctx context.Context, instance *Instance) outcome {
 	for {
 		var last outcome
 		isFinal := false
-		if e.kind == Idempotent {
+		if e.kind == Idempotent && !isWrite(e.request) {
 			last, isFinal = e.sendWithBackup(ctx, instance)
 		} else {
 			last = e.send(ctx, instance)

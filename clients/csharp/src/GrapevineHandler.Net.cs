@@ -90,6 +90,9 @@ namespace Grapevine {
     private Task<HttpResponseMessage> CallService(
       ServiceList list, HttpRequestMessage request, bool isIdempotent, CancellationToken token) {
       var isFirst = true;
+      // A write may be repeated, but two attempts of it must not overlap.
+      var isWrite = request.Method == HttpMethod.Put || request.Method == HttpMethod.Delete;
+      var repeat = isWrite ? Repeat.Unanswered : Repeat.Unlisted;
       var call = new Call<HttpResponseMessage>(list, (instance, end) => {
         // .NET silently repeats a request without content up to three times, even a POST. Empty
         // content prevents that, but adds Content-Length, which a first GET should not have.
@@ -100,7 +103,7 @@ namespace Grapevine {
         isFirst = false;
         return instances.Reserve(instance).Send(needsCopy ? Copy(request, content) : request,
           mayResend: mayRepeat && list.Balancer.Count == 1, end);
-      }, isIdempotent ? Repeat.Unlisted : Repeat.Unsent);
+      }, isIdempotent ? repeat : Repeat.Unsent);
       return call.Run(Deadline.Never(token), token);
     }
 

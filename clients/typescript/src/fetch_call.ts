@@ -10,6 +10,8 @@ import { runAt } from "./waiting.js";
 const CONNECT_MS = 2000; // TCP repeats a lost first packet after one second.
 const COPIED_BODY_BYTES_MAX = 16 << 20; // Nothing special in this value.
 const IDEMPOTENT = new Set(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"]);
+// They may be repeated, but must not overlap.
+const WRITES = new Set(["PUT", "DELETE"]);
 // The caller or its dispatcher causes these errors, so they say nothing about the instance.
 const CALLER_ERRORS = new Set([
   "UND_ERR_INVALID_ARG",
@@ -103,6 +105,7 @@ export class FetchCall {
 
   /** A sent request continues, because a draining instance looks like a host without power. */
   #replace(attempt: Attempt): void {
+    if (attempt.abort && WRITES.has(this.options.method)) return;
     const next = this.#successorOf(attempt, attempt.abort ? new NoAnswer() : new NotSent());
     if (!next) return;
     if (!attempt.abort) this.#abandon(attempt);

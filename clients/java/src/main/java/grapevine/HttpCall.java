@@ -20,8 +20,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The attempts of one request to a service. HttpClient has no options for TCP's timeouts. So when
- * an instance leaves the list, a second attempt of an idempotent request begins beside the first,
- * and the earlier answer counts.
+ * an instance leaves the list, a second attempt of a read begins beside the first, and the earlier
+ * answer counts. A write may be repeated, but two attempts of it must not overlap.
  */
 final class HttpCall<T> {
   // The application sees nothing of these before the body is complete, so a repetition is safe.
@@ -33,6 +33,7 @@ final class HttpCall<T> {
   private final List<Instance> firstInstances; // Each change of the list replaces them.
   private final TimeLimit listLimit;
   private final Attempts attempts;
+  private final boolean mayOverlap;
   private final CompletableFuture<HttpResponse<T>> result = new CompletableFuture<>();
   private final List<HttpAttempt<T>> begun = new ArrayList<>();
   // Those whose answer can still count. The stream's thread reads it without the lock.
@@ -51,7 +52,8 @@ final class HttpCall<T> {
     firstInstances = list.balancer.instances();
     listLimit = hop.request.timeout().isPresent() ? hop.limit : TimeLimit.after(timeout);
     attempts = new Attempts(list, hop.isIdempotent(), hop.limit);
-    if (hop.isIdempotent()) list.listeners.add(listener);
+    mayOverlap = hop.isIdempotent() && !List.of("PUT", "DELETE").contains(hop.request.method());
+    if (mayOverlap) list.listeners.add(listener);
     result.whenComplete(
         (response, failure) -> {
           list.listeners.remove(listener);
@@ -137,7 +139,8 @@ final class HttpCall<T> {
   }
 
   private void listChanged() {
-    if (!running.isEmpty() && !isAnyListed()) result.defaultExecutor().execute(this::startBeside);
+    if (!mayOverlap || running.isEmpty() || isAnyListed()) return;
+    result.defaultExecutor().execute(this::startBeside);
   }
 
   private synchronized void startBeside() {
