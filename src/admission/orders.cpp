@@ -336,6 +336,7 @@ private:
         }
         if (found.size() > 1) {
             std::vector<std::string> ids;
+            ids.reserve(found.size());
             for (const MemberId id : found)
                 ids.push_back(fmt::format("{} ({})", control::id_text(id),
                                           hosts_.at(id).is_present() ? "running" : "away"));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <tuple>
 
 namespace grapevine::daemon {
 namespace {
@@ -20,7 +21,7 @@ Outcome<void> DnsSwitch::start() {
         if (entry.key == kDnsRow && Endpoint::parse(as_text(entry.value)))
             stored_ = as_text(entry.value);
     }
-    (void)serve_stored();  // `add_conditions` reports a failure.
+    std::ignore = serve_stored();  // `add_conditions` reports a failure.
     return {};
 }
 

@@ -147,7 +147,8 @@ def test_the_short_way_needs_only_an_invitation() -> None:
         machine.run(f"systemctl stop grapevine && rm /var/lib/grapevine/state.db* && : > {CONFIG}"
                     " && systemctl start grapevine")
     invitation = alpha.run("grapevine init prod --uses 50 2>/dev/null").split()[2]
-    SECRETS.append(invitation[-40:-10])
+    # From its beginning, because it ends with the operator's public key, which the log shows.
+    SECRETS.append(invitation.partition("gv2.")[2][:30])
     short: dict[str, object] = {"key": "", "seeds": [], "invitation": invitation}
     check_fails("a damaged invitation is explained", "cut short", beta,
                 **(short | {"invitation": invitation[:-5]}))

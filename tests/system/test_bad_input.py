@@ -155,7 +155,7 @@ class BadRequests(unittest.TestCase):
         self.assert_says(self.daemon.run("publish", "a b", "x"), FAILED, "topic")
 
     def test_damaged_invitation(self):
-        self.assert_says(self.daemon.run("join", "gv1.AAAAAAAA"), FAILED, "token")
+        self.assert_says(self.daemon.run("join", "gv1.AAAAAAAA"), FAILED, "the invitation")
 
     def test_overlay_that_exists(self):
         self.assert_says(self.daemon.run("overlay", "create", "demo"), FAILED, "demo")

@@ -199,13 +199,14 @@ class Definition(Hosts):
 
     def test_a_bad_common_setting_changes_nothing(self) -> None:
         alpha, = self.group(size=1)
+        before = alpha.ask_overlay("GET", "/config").json
         for words, said in ((["ring_pause=5"], "has no unit"), (["zone_label=a b"], "zone_label"),
                             (["zone_label=dc", "retention_age=1h"], "by itself"),
                             (["zone_label=dc", "--canary", "5%"], "no canary")):
             code, _, err = alpha.run("config", "propose", *words, HOME=str(alpha.folder))
             self.assertEqual(code, FAILED, err)
             self.assertIn(said, err)
-        self.assertNotIn("common", alpha.ask_overlay("GET", "/config").json)
+        self.assertEqual(alpha.ask_overlay("GET", "/config").json, before)
 
 
 class Listener(Hosts):

@@ -286,6 +286,7 @@ Attempt<void> drain_host(const Connection& named, const Console& console, std::i
     for (const json::value& each : own_instances(GV_TRY(asked.get("/local-services"))))
         names.insert(text_at(value_at(each, "service"), "name"));
     std::vector<AwaitedList> lists;
+    lists.reserve(names.size());
     for (const std::string& name : names) lists.push_back({named, name, {.is_drain = true}});
     await_all_readers(lists, console, wait_ms, Progress::shown);
     for (const AwaitedList& one : lists) GV_TRY_VOID(check_confirmed(one.answer, console));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <tuple>
 
 #include "base/reader.hpp"
 #include "daemon/settings/config_keys.hpp"
@@ -83,7 +84,7 @@ control::OverlaySpec with_common_settings(control::OverlaySpec spec,
                                           const CommonSettings& settings) {
     for (const auto& [name, text] : settings) {
         // What is left out shows as the condition settings_differ.
-        if (const Key* const key = find_common(name)) (void)set_common(spec, *key, text);
+        if (const Key* const key = find_common(name)) std::ignore = set_common(spec, *key, text);
     }
     return spec;
 }
