@@ -110,6 +110,10 @@ class Joining(NetworkTest):
         new = self.member(self.host("10.77.0.3/24"), "twin", "--seed", SEED, "--label", "rack=r12")
         for daemon in (self.seed, new):
             self.becomes(lambda: self.ask(daemon, "members")["matched"], 3)
+            # A namesake that came in the last two seconds is a successor, and then the dead one
+            # is forgotten without a command.
+            self.becomes(lambda: all(one["status_age_ms"] > 3000
+                                     for one in self.ask(daemon, "members")["members"]), True)
         old.stop(signal.SIGKILL)
         self.becomes(lambda: set(self.members(self.seed, "--status", "dead")), {"twin"})
         self.assertEqual(self.seed.run("forget", "twin")[0], OK)
