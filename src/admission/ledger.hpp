@@ -30,7 +30,7 @@ namespace grapevine::admission {
 ///
 /// A verdict depends on no clock, and not on the order in which rulings have arrived. A document
 /// is judged once, when it is new: what was stored outlives the right of its author to sign.
-/// A pass is held for as long as it counts, so whoever can return can be evicted.
+/// Every valid pass stays in the ledger, so an operator can evict any host that could return.
 ///
 /// A refused document changes nothing. Limits: kRulingsMax, kGrantsMax, kPassesMax.
 class Ledger {

@@ -19,7 +19,7 @@ public:
 
     /// Refuses a configured address that cannot be bound. A stored one becomes a condition.
     Outcome<void> start();
-    /// Stores the address of `listener`, and first opens one on loopback if there is none. A
+    /// Opens a listener on loopback unless one exists, and stores its address for later starts. A
     /// refusal changes nothing.
     Outcome<void> switch_on();
     Outcome<void> switch_off();
@@ -28,7 +28,7 @@ public:
     /// The daemon ends.
     void stop();
 
-    /// The one that the resolver asks; null if there is none.
+    /// The listener to which the resolver of the host sends queries, or null if DNS is off.
     [[nodiscard]] const DnsListener* listener() const {
         return enabled_ ? enabled_.get() : configured_.get();
     }

@@ -40,7 +40,7 @@ public:
     struct Greet {
         MemberId sponsor;
     };
-    /// Wait for it no more, and tell it while it can still read what we send.
+    /// The overlay stops waiting for this host, and tells it of the eviction before keys change.
     struct Evicted {
         MemberId host;
     };
