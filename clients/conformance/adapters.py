@@ -234,8 +234,13 @@ def only_the_status_503_is_repeated(caller: Caller) -> None:
 
 def a_slow_answer_of_a_draining_instance_arrives(caller: Caller) -> None:
     # The first answer takes longer than the two seconds that connecting may take.
-    for method, instances, seconds in (("GET", 1, 2.2), ("GET", 2, 0.2), ("POST", 2, 0.2),
-                                       ("PUT", 2, 0.2), ("DELETE", 2, 0.2)):
+    for method, instances, seconds in (
+        ("GET", 1, 2.2),
+        ("GET", 2, 0.2),
+        ("POST", 2, 0.2),
+        ("PUT", 2, 0.2),
+        ("DELETE", 2, 0.2),
+    ):
         caller.begin(method, name := caller.service(instances), "hold/hang-up")
         port, release = caller.wait_until_held()
         caller.world.http("a", f"services/{name}-{port}", "DELETE")
