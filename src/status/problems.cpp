@@ -159,12 +159,30 @@ void add_failed(Hosts failed, const Tallies& tallies, std::vector<ProblemView>& 
     }
 }
 
+/// `refusal`: why the members refuse this host; or null.
+ProblemView isolation_of(const std::string& own_name, const Hosts& others,
+                         const control::Condition* refusal, const Tallies& tallies) {
+    ProblemView problem =
+        with_silent({.id = "isolated",
+                     .kind = ProblemKind::isolated,
+                     .severity = Severity::error,
+                     .text = own_name + " reaches no other member",
+                     .reason = names_of(others) + " do not answer",
+                     .cure = "look at the network of this host first, then at the others"},
+                    others, tallies);
+    if (refusal == nullptr) return problem;
+    problem.text = own_name + " is refused by the members";
+    problem.reason = "they do not answer this host, so it cannot tell which of them run";
+    problem.cure = refusal->cure;
+    return problem;
+}
+
 void add_member_problems(const Overview& overview, const Tallies& tallies,
                          std::vector<ProblemView>& problems) {
     Hosts others;
     std::map<std::string, Hosts> zones;
     std::string own_name = "this host";
-    std::string own_cure = "look at the network of this host first, then at the others";
+    const control::Condition* refusal = nullptr;
     for (const HostView& host : overview.hosts) {
         if (!host.is_present() && !host.has_failed()) continue;
         zones[host.zone].push_back(&host);
@@ -172,17 +190,13 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
         if (host.id != overview.self) others.push_back(&host);
         for (const control::Condition& each : host.bulletin.conditions) {
             if (host.id == overview.self && each.kind == control::ConditionKind::not_admitted)
-                own_cure = each.cure;
+                refusal = &each;
         }
     }
-    if (is_cut_off(others)) {
-        problems.push_back(with_silent({.id = "isolated",
-                                        .kind = ProblemKind::isolated,
-                                        .severity = Severity::error,
-                                        .text = own_name + " reaches no other member",
-                                        .reason = names_of(others) + " do not answer",
-                                        .cure = own_cure},
-                                       others, tallies));
+    // Members do not answer a host that they refuse, so their silence says nothing about them.
+    if (is_cut_off(others) ||
+        (refusal != nullptr && std::ranges::any_of(others, &HostView::has_failed))) {
+        problems.push_back(isolation_of(own_name, others, refusal, tallies));
         return;
     }
     Hosts failed;

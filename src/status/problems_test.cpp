@@ -93,6 +93,17 @@ TEST_F(ProblemsTest, what_a_dead_host_takes_with_it_stands_under_it) {
     EXPECT_EQ(view().problems.at(0).severity, Severity::error);
 }
 
+TEST_F(ProblemsTest, a_refused_host_calls_no_member_dead) {
+    host(1).bulletin.conditions.emplace_back(control::ConditionKind::not_admitted,
+                                             control::ConditionPlace{}, "evicted", "join again");
+    set(2, Presence::dead);
+    const Texts alone = texts();
+    EXPECT_EQ(alone, (Texts{"not_admitted on h1", "h1 is refused by the members"}));
+    EXPECT_EQ(view().problems.at(1).cure, "join again");
+    host(3);  // Hosts that are refused together reach each other.
+    EXPECT_EQ(texts(), alone);
+}
+
 TEST_F(ProblemsTest, drains_stops_starts_and_suspicions_are_no_problems) {
     add(1, "drained", NoteKind::drained);
     add(1, "stopped", NoteKind::stopped);
