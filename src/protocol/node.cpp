@@ -299,9 +299,10 @@ void Node::leave(Instant now) {
     settle(now);
     has_left_ = true;
     membership_.leave(now);
-    for (const MemberId peer : zones_.pick(random_, kFarewellsMax)) {
-        tell(peer, membership_.self());
-    }
+    std::vector<MemberId> peers = zones_.pick(random_, kFarewellsMax);
+    // The only member of a zone has nobody there who would pass it on.
+    if (peers.empty()) peers = membership_.pick(random_, kFarewellsMax);
+    for (const MemberId peer : peers) tell(peer, membership_.self());
     finish(now);
 }
 

@@ -321,6 +321,15 @@ TEST(Zones, a_broken_line_between_two_of_three_zones_kills_nobody) {
     EXPECT_EQ(violations_of(world), "");
 }
 
+TEST(Zones, the_farewell_of_the_only_member_of_a_zone_reaches_the_other_zones) {
+    Continent continent(3, 1, 1);
+    ASSERT_TRUE(continent.start()) << continent.world.why_not_converged();
+    continent.world.leave(1);
+    continent.world.run_for(1s);
+    EXPECT_EQ(continent.seen(0, 1), wire::Status::left);
+    EXPECT_EQ(continent.seen(2, 1), wire::Status::left);
+}
+
 TEST(Zones, a_zone_of_one_member_is_missed_as_a_whole) {
     Continent continent(3, 1, 1);
     ASSERT_TRUE(continent.start()) << continent.world.why_not_converged();
