@@ -70,6 +70,10 @@ struct Options {
     /// The address of xDS.
     std::function<std::string()> xds = [] { return std::string(); };
     AuditLog::Sink audit{};
+    /// What a signed ruling says, for the audit line. Empty if it cannot be read.
+    std::function<std::string(std::string_view)> describe_ruling = [](std::string_view) {
+        return std::string();
+    };
 };
 
 /// The HTTP API, version 1. It answers each request through its exchange, at once or when `control`

@@ -16,6 +16,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "admission/documents.hpp"
 #include "api/api.hpp"
 #include "api/auth/token_book.hpp"
 #include "base/size.hpp"
@@ -187,6 +188,10 @@ private:
         metrics_token_ = GV_TRY(read_metrics_token(config_.http.metrics_token_file));
         api::Options options;
         options.audit = [](std::string_view line) { runtime::log::info("audit", "{}", line); };
+        options.describe_ruling = [](std::string_view text) {
+            const auto ruling = admission::parse_ruling(text);
+            return ruling ? sentence_of(*ruling) : std::string();
+        };
         options.is_metrics_token = [this](std::string_view token) {
             // The time that a comparison of hashes takes says nothing about the secret.
             const auto& hash = tokens_->environment().hash;

@@ -1,6 +1,7 @@
 """Invitations that expire, roles and evictions, with real daemons."""
 
 import json
+import re
 import shutil
 import time
 import unittest
@@ -223,7 +224,8 @@ class Admission(Case):
         self.becomes(lambda: "(1 gone)" in self.ok(self.one, "admission"), True)
         renewed = json.loads(self.rule("invite", "--role", "web", "--uses", 9, "--json"))["id"]
         self.becomes(lambda: renewed[:12] in self.ok(hosts["stays"], "admission"), True)
-        self.rule("evict", "stolen", "--dry-run")
+        self.assertEqual(re.findall(r"still open to it.*invitation (\w+)",
+                                    self.rule("evict", "stolen", "--dry-run")), [renewed])
         said = self.rule("evict", "stolen")
         self.assertLessEqual(len(said.splitlines()), 10)
         for part in ("2 of 3 members hold the ruling", "no longer admitted: 1 host",
@@ -231,6 +233,7 @@ class Admission(Case):
             self.assertIn(part, said)
         drafts = [line for line in self.one.log().splitlines() if 'action="evict"' in line]
         self.assertEqual(["dry_run" in line for line in drafts], [True, False])
+        self.assertRegex(self.one.log(), r'audit: submitRulings .*ruling="stolen \(\w+\) is evicted"')
         self.rule("admission", "withdraw", renewed[:12])
         self.assertIn("no invitation is open", self.ok(self.one, "admission"))
         self.becomes(lambda: "evicted" in hosts["stolen"].run("record", "set", "a", "b")[2], True)

@@ -2,10 +2,12 @@
 
 #include <array>
 #include <fmt/core.h>
+#include <ranges>
 
 #include "api/auth/removals.hpp"
 #include "base/json.hpp"
 #include "base/text/encoding.hpp"
+#include "control/limits.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -35,6 +37,18 @@ std::string audited_fields_of(std::string_view text) {
     return fields;
 }
 
+std::string audited_rulings_of(const Service& service, std::string_view text) {
+    const boost::json::value body = json_or_null(without_byte_order_mark(text));
+    std::string fields;
+    for (const boost::json::value& ruling :
+         items_at(body, "rulings") | std::views::take(kRulingsPerRequestMax)) {
+        if (ruling.is_string())
+            fields +=
+                " ruling=" + audit_text(service.options().describe_ruling(ruling.get_string()));
+    }
+    return fields;
+}
+
 void audit_call(Service& service, Call& call, AuditLog::Kind kind, std::string what) {
     std::string who = audit_caller(call.request, call.caller.token ? &*call.caller.token : nullptr);
     // All logins are named "page", and no list shows their ids.
@@ -54,6 +68,8 @@ void audit_by_route(Service& service, Call& call) {
         what += fmt::format(" {}={}", name, audit_text(value));
     if (kind == AuditLog::Kind::administration || kind == AuditLog::Kind::dismissal)
         what += audited_fields_of(call.request.body);
+    if (removal_of(call.route->operation).what == Removes::by_ruling)
+        what += audited_rulings_of(service, call.request.body);
     audit_call(service, call, *kind, std::move(what));
 }
 

@@ -94,7 +94,7 @@ struct Evict : RulingCommand {
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + *timeout;
         const Ruled ruled = GV_TRY(submit({OrderAction::evict, *hosts}));
-        if (*is_dry_run) return show(ruled);
+        if (*is_dry_run) return predict(ruled);
         json::object answer{{"rulings", ruled.sentences}, {"withdrawal", ruled.withdrawal}};
         json::array readers;
         auto followed = report(ruled, clock, end, answer);
@@ -109,6 +109,21 @@ struct Evict : RulingCommand {
     }
 
 private:
+    Attempt<void> predict(const Ruled& ruled) {
+        GV_TRY_VOID(show(ruled));
+        // Daemons before 0.5.0 have no register.
+        if (*is_json || ruled.withdrawal.is_null()) return {};
+        json::array staying;
+        const json::value view = GV_TRY(remote.get("/admission"));
+        for (const json::value& each : items_at(view, "invitations")) {
+            if (std::ranges::count(items_at(ruled.withdrawal, "invitations"),
+                                   value_at(each, "id")) == 0)
+                staying.push_back(each);
+        }
+        console.out << open_invitations_lines(json::object{{"invitations", staying}});
+        return {};
+    }
+
     /// Says what is done and what is left. Fails if members may still serve the evicted hosts.
     Attempt<void> report(const Ruled& ruled, const runtime::SteadyClock& clock, Instant end,
                          json::object& answer) {
@@ -156,7 +171,7 @@ private:
     Attempt<json::value> await_holders(const runtime::SteadyClock& clock, Instant end) {
         for (;; std::this_thread::sleep_for(100ms)) {
             auto holders = remote.get("/admission/holders");
-            if (!holders && holders.error().code == ExitCode::not_found) return json::value();
+            if (!holders && holders.error().is_unknown_route()) return json::value();
             if (!holders || items_at(*holders, "pending").empty() || clock.now() >= end)
                 return holders;
         }
