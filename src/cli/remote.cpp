@@ -27,6 +27,8 @@ namespace grapevine::cli {
 namespace {
 
 constexpr std::string_view kSocketScheme = "unix:";
+constexpr const char* kEnabledUnit =
+    "/etc/systemd/system/multi-user.target.wants/grapevine.service";
 /// A token is 46 characters; a file with more is something else.
 constexpr std::size_t kTokenFileBytesMax = 4096;
 /// Between two looks at a daemon that is starting, which takes some tenths of a second.
@@ -149,6 +151,10 @@ Attempt<void> Remote::find_daemon() {
     local_ = find_local_daemon(
         console_, url.starts_with(kSocketScheme) ? options_.socket.string() : token_file);
     if (url.empty()) GV_TRY_VOID(use_url(local_.url));
+    // A daemon that was started by hand would take the port of the installed one.
+    if (url.empty() && ::access(kEnabledUnit, F_OK) == 0)
+        options_.cure_when_absent =
+            "is the daemon running? start it with: systemctl start grapevine";
     GV_TRY_VOID(find_token(token_file));
     if (url.empty() && local_.absence) return std::unexpected(*local_.absence);
     // The socket needs neither a token nor a certificate.

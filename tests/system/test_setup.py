@@ -69,7 +69,10 @@ class Init(Hosts):
         alpha, beta = self.group(size=2)
         before = [daemon.view()["id"] for daemon in (alpha, beta)]
         again = self.operate("init", "prod").split()
-        for line in (self.line, again, self.line):
+        other = self.operate("init", "prod", "--uses", "3").split()
+        invitations = alpha.ask_overlay("GET", "/admission").json["invitations"]
+        self.assertEqual(sorted(each["uses_left"] for each in invitations), [3, 9])
+        for line in (self.line, again, other, self.line):
             self.ok(beta, *line[1:], "--timeout", "60s")
         self.all_see([alpha, beta])
         self.assertEqual([daemon.view()["id"] for daemon in (alpha, beta)], before)

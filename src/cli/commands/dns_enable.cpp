@@ -183,9 +183,13 @@ public:
         const bool was_listening = !text_at(GV_TRY(remote_.get("/v1/info")), "dns_address").empty();
         GV_TRY(remote_.send_bytes("PUT", "/v1/dns"));
         auto is_changed = set_up(make_lines);
-        if (!is_changed && !was_listening)
-            note_undoing(is_changed.error(), remote_.remove("/v1/dns"));
-        if (!is_changed) return std::unexpected(is_changed.error());
+        if (!is_changed) {
+            if (!was_listening) note_undoing(remote_.remove("/v1/dns"));
+            is_changed.error().message +=
+                undone_ ? "; nothing has changed"
+                        : "; and that could not be undone: " + undone_.error().message;
+            return std::unexpected(is_changed.error());
+        }
         if (*is_changed && ordinary_names_.empty()) {
             console_.err << "warning: no ordinary name was tested, because example.com did not "
                             "resolve before; check one of yours\n";
@@ -240,7 +244,7 @@ private:
         Attempt<void> done = replace_setup(present, next);
         if (done) done = test();
         if (done) return true;
-        note_undoing(done.error(), replace_setup(next, present));
+        note_undoing(replace_setup(next, present));
         return std::unexpected(done.error());
     }
 
@@ -299,12 +303,8 @@ private:
         return {};
     }
 
-    static void note_undoing(Failure& failure, const Attempt<void>& undone) {
-        constexpr std::string_view kUndone = "; nothing has changed";
-        if (failure.message.ends_with(kUndone))
-            failure.message.resize(failure.message.size() - kUndone.size());
-        failure.message += undone ? std::string(kUndone)
-                                  : "; and that could not be undone: " + undone.error().message;
+    void note_undoing(Attempt<void> undone) {
+        if (undone_) undone_ = std::move(undone);
     }
 
     Remote& remote_;
@@ -313,6 +313,7 @@ private:
     std::vector<Texts> own_names_;  ///< For each domain.
     Texts ordinary_names_;          ///< One; or none, if none resolved before.
     json::array tested_;
+    Attempt<void> undone_;  ///< The first step back that failed.
 };
 
 std::string enabled_text(const json::value& answer, const Paint& /*paint*/) {

@@ -8,6 +8,7 @@
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/ruling.hpp"
+#include "crypto/hash.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "runtime/os_random.hpp"
@@ -60,28 +61,62 @@ private:
                     invitation.seeds.push_back(text_of(address));
             }
         }
-        std::array<std::uint8_t, 32> seed{};
-        runtime::os_random(seed);
-        const auto secret = issue_ticket(GV_TRY(attempt(daemon::signer_of(key.secret))),
-                                         invitation.overlay, terms, seed);
+        const auto signer = GV_TRY(attempt(daemon::signer_of(key.secret)));
+        const auto issue = [&](const admission::Ticket& wanted) {
+            return issue_ticket(signer, invitation.overlay, wanted,
+                                seed_for(key, invitation.overlay, wanted));
+        };
+        admission::SecretTicket secret = issue(terms);
+        std::int64_t life_ms = order_.life_ms;
+        std::int64_t uses = terms.uses;
+        for (const json::value& held : items_at(view, "invitations")) {
+            if (!may_repeat(held, view)) continue;
+            admission::Ticket earlier = terms;
+            earlier.expires_ms = number_at(held, "expires_ms");
+            earlier.issued_ms = earlier.expires_ms - order_.life_ms;
+            admission::SecretTicket same = issue(earlier);
+            if (admission::invitation_id(same.ticket.key) != text_at(held, "id")) continue;
+            secret = std::move(same);
+            life_ms = (earlier.expires_ms - terms.issued_ms) / 1000 * 1000;
+            uses = number_at(held, "uses_left");
+        }
         invitation.ticket = to_text(secret);
         // Daemons before 0.5.0 have no register.
         const auto entered = remote_.send("POST", "/admission/invitations",
                                           json::object{{"ticket", to_text(secret.ticket)}});
-        if (!entered && entered.error().code != ExitCode::not_found)
+        if (!entered && !entered.error().is_unknown_route())
             return std::unexpected(entered.error());
         const std::string id = admission::invitation_id(secret.ticket.key);
         const std::string words = fmt::format(
             "for {}, {} will admit {} host{}{} with the role {}",
-            daemon::format_duration_ms(order_.life_ms), fmt::join(named, " and "), terms.uses,
-            terms.uses > 1 ? "s" : "", named.size() > 1 ? " each" : "", safe_text(terms.role));
+            daemon::format_duration_ms(life_ms), fmt::join(named, " and "), uses,
+            uses > 1 ? "s" : "", named.size() > 1 ? " each" : "", safe_text(terms.role));
         if (text_at(view, "mode") == "report")
             console_.err << "warning: until admission is enforced, the key in this invitation lets "
                             "every host in\n";
         return json::object{{"token", format_invitation(invitation)},
                             {"id", id},
                             {"terms", words},
-                            {"expires_at_ms", terms.expires_ms}};
+                            {"expires_at_ms", secret.ticket.expires_ms}};
+    }
+
+    /// A repeatable ticket follows from the operator's secret and its terms, so no file holds it.
+    [[nodiscard]] crypto::Digest seed_for(const daemon::OperatorKey& key,
+                                          const std::string& overlay,
+                                          const admission::Ticket& terms) const {
+        if (order_.is_repeatable) {
+            return crypto::hmac_sha256(as_bytes(key.secret),
+                                       as_bytes(fmt::format("{} {}", overlay, to_text(terms))));
+        }
+        crypto::Digest seed{};
+        runtime::os_random(seed);
+        return seed;
+    }
+
+    /// An invitation that is about to expire would not be worth pasting.
+    [[nodiscard]] bool may_repeat(const json::value& held, const json::value& view) const {
+        return order_.is_repeatable && value_at(held, "is_open") == true &&
+               number_at(held, "expires_ms") - number_at(view, "now_ms") > order_.life_ms / 4;
     }
 
     [[nodiscard]] Attempt<admission::Ticket> terms_in(const json::value& view) const {

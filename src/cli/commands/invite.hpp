@@ -18,6 +18,8 @@ struct InvitationOrder {
     Texts sponsors{};
     std::string key_file{};
     bool needs_admission = false;  ///< The user has given one of the terms.
+    /// Prints an earlier invitation of the same order again, if it is still open.
+    bool is_repeatable = false;
 };
 
 /// The answer of `grapevine invite --json`, with its terms in words as `terms` if it has any.

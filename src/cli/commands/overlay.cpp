@@ -269,7 +269,8 @@ private:
             return print(answer);
         }
         const json::object invitation = GV_TRY(make_invitation(
-            made, console, {.life_ms = expires.ms(), .uses = *uses, .key_file = file}));
+            made, console,
+            {.life_ms = expires.ms(), .uses = *uses, .key_file = file, .is_repeatable = true}));
         if (has_admission) {
             answer["operator_key_file"] = file;
             console.err << fmt::format(
@@ -326,7 +327,7 @@ void add_init(Commands& commands) {
   grapevine init prod --zone-label dc --uses 50
 
 The overlay has admission, so you can evict its hosts. If it exists already, the command only prints
-a new invitation.)");
+an invitation: the same one while that is open, and then a new one.)");
 }
 
 void add_overlay(Commands& commands) {
