@@ -30,13 +30,20 @@ void Pager::begin(Need need) {
 
 std::optional<std::set<Pager::Alert>> Pager::scrape() {
     std::vector<const control::StatusView*> views;
-    for (const HostIndex host : fleet_.answering()) {
-        control::Services& services = *fleet_.api(host);
-        if (!fleet_.links().is_unplugged(host) && services.lookup().is_settled())
-            views.push_back(&services.status().view());
+    const Moment now = fleet_.world().now();
+    has_problems_ = false;
+    for (const HostIndex host : fleet_.world().members()) {
+        control::Services* const services = fleet_.api(host);
+        if (services == nullptr || fleet_.links().is_unplugged(host)) {
+            failed_at_[host] = now;
+        } else if (services->lookup().is_settled()) {
+            const control::StatusView& view = services->status().view();
+            has_problems_ = has_problems_ || !view.problems.empty();
+            const auto failed = failed_at_.find(host);
+            if (failed == failed_at_.end() || now > failed->second + kReturnTime)
+                views.push_back(&view);
+        }
     }
-    has_problems_ =
-        std::ranges::any_of(views, [](const auto* view) { return !view->problems.empty(); });
     if (views.empty()) return std::nullopt;
     const std::uint64_t most = std::ranges::max(views, {}, &control::StatusView::members)->members;
     std::set<Alert> alerts;

@@ -28,6 +28,8 @@ public:
     /// Daemons take a jump of the clocks for a stall, after which they catch up before they page.
     static constexpr Duration kJumpAllowance = std::chrono::seconds(10);
     static constexpr Duration kScrapePause = std::chrono::seconds(5);
+    /// The rules leave a daemon out for this time after a failed scrape, because its news is old.
+    static constexpr Duration kReturnTime = std::chrono::seconds(15);
 
     Pager(Fleet& fleet, const Callers& callers, Scorecard& card)
         : fleet_(fleet), callers_(callers), card_(card) {}
@@ -69,6 +71,7 @@ private:
     std::map<Service, Moment> short_since_;
     /// The services that were short when this episode began.
     std::set<std::string> short_before_;
+    std::map<HostIndex, Moment> failed_at_;  ///< The last scrape without an answer.
     Moment scrape_at_{};
     Moment jumped_at_{};
     Need need_ = Need::nobody;
