@@ -60,9 +60,10 @@ LAYERS = {
     # The tool talks HTTP like anybody else. daemon: `agent` and `demo` start it; sim: `sim` runs
     # it; runtime: its HTTP client and files; control: the words of what it asks; render:
     # `render` drives it; client: it checks topic patterns without a daemon; containers:
-    # `containers` drives it; admission: it signs rulings and tickets, so no daemon has the key.
+    # `containers` drives it; admission: it signs rulings and tickets, so no daemon has the key;
+    # crypto: it derives the secret of the invitation that `init` can print again.
     "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client", "containers",
-            "admission"},
+            "admission", "crypto"},
 }
 
 # Rooms that may touch the machine.

@@ -233,7 +233,8 @@ class Admission(Case):
             self.assertIn(part, said)
         drafts = [line for line in self.one.log().splitlines() if 'action="evict"' in line]
         self.assertEqual(["dry_run" in line for line in drafts], [True, False])
-        self.assertRegex(self.one.log(), r'audit: submitRulings .*ruling="stolen \(\w+\) is evicted"')
+        self.assertRegex(self.one.log(),
+                         r'audit: submitRulings .*ruling="stolen \(\w+\) is evicted"')
         self.rule("admission", "withdraw", renewed[:12])
         self.assertIn("no invitation is open", self.ok(self.one, "admission"))
         self.becomes(lambda: "evicted" in hosts["stolen"].run("record", "set", "a", "b")[2], True)
