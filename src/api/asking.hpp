@@ -29,6 +29,8 @@ struct Answering {
             give(*answer);
         }
     }
+    /// The change is made, and is not on the disk.
+    void doubt(const Refusal& why) const { call->refuse(doubt_problem(why, repetition)); }
     template <typename T>
     void give(T& answer) const {
         then(*call, answer);
@@ -42,6 +44,7 @@ struct Answering {
 
     CallPointer call;
     Then then;
+    Repetition repetition = Repetition::harmless;
 };
 
 /// The answer as JSON, or no content if it has none.

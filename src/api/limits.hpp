@@ -99,5 +99,8 @@ inline constexpr std::size_t kAuditTextBytesMax = 300;
 /// Frames are sent while less than this waits for the watcher; otherwise they are merged.
 /// At the limit: frames merge.
 inline constexpr std::size_t kLabPendingBytesMax = 64 * 1024;
+/// Bytes of the id with which a change of a counter counts once.
+/// At the limit: refused.
+inline constexpr std::size_t kRequestIdBytesMax = 256;
 
 }  // namespace grapevine

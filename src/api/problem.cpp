@@ -30,6 +30,9 @@ constexpr std::array kKinds = {
     ProblemInfo{Kind::busy, 429, "busy", "Too much at once"},
     ProblemInfo{Kind::internal, 500, "internal", "The daemon or its host failed"},
     ProblemInfo{Kind::unavailable, 503, "unavailable", "Not now"},
+    ProblemInfo{Kind::unconfirmed, 503, "unconfirmed",
+                "The change may have happened, and can be repeated"},
+    ProblemInfo{Kind::unknown_outcome, 504, "unknown-outcome", "The change may have happened"},
 };
 
 ProblemKind kind_of(const Refusal& refusal) {
@@ -106,6 +109,19 @@ Problem to_problem(const Refusal& refusal) {
     if (problem.kind == Kind::busy) {
         problem.headers.emplace_back("retry-after", std::to_string(refusal.retry_seconds));
     }
+    return problem;
+}
+
+Problem doubt_problem(const Refusal& why, Repetition repetition) {
+    Problem problem{.kind = Kind::unknown_outcome,
+                    .detail = "the change may have happened: " + why.message};
+    if (repetition == Repetition::harmful) {
+        problem.cure = "read the key before you repeat the request; " + why.cure;
+        return problem;
+    }
+    problem.kind = Kind::unconfirmed;
+    problem.cure = "repeat the request; " + why.cure;
+    problem.headers.emplace_back("retry-after", "1");
     return problem;
 }
 

@@ -30,6 +30,8 @@ enum class ProblemKind : std::uint8_t {
     busy,
     internal,
     unavailable,
+    unconfirmed,
+    unknown_outcome,
 };
 
 struct ProblemInfo {
@@ -56,6 +58,11 @@ struct Problem {
 /// A payload, value or body over its limit is too_large; everything else over a limit is
 /// over_limit. A conflict with the field if-match or if-none-match is precondition_failed.
 Problem to_problem(const Refusal& refusal);
+
+/// Whether a request has the same effect when it is sent twice.
+enum class Repetition : std::uint8_t { harmless, harmful };
+/// For a change that may have happened. `why`: the reason why it is not on the disk.
+Problem doubt_problem(const Refusal& why, Repetition repetition);
 
 class AnswerFields;
 void add_fields(AnswerFields& to, const Problem& problem);

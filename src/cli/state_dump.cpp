@@ -85,6 +85,8 @@ private:
         } else if (key.starts_with(control::kFlagsPrefix) ||
                    key.starts_with(control::kHashedFlagsPrefix)) {
             flags_[key] = text_at(entry, "value");
+        } else if (key.starts_with(control::kReceiptPrefix)) {
+            return {};
         } else if (type == "value" && end > 0 && end <= now_.unix_ms) {
             ++dump_.ended;
         } else {

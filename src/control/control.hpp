@@ -182,27 +182,56 @@ Outcome<On*> part_of(Overlay& overlay) {
     return std::unexpected(other_protocol(overlay));
 }
 
+/// What a question has answered, and whether the disk has confirmed what it has changed.
+template <typename T>
+struct Changed {
+    Outcome<T> answer;
+    Outcome<void> written;
+};
+
+/// A change that is made and not on the disk is no refusal: other members may have it already. A
+/// receiver with a method `doubt` is told so; any other gets the reason as a refusal.
+template <typename T, typename Then>
+void pass_change_on(Outcome<Changed<T>> changed, Then& reply) {
+    if (!changed) return reply(Outcome<T>(std::unexpected(changed.error())));
+    if (!changed->answer || changed->written) return reply(std::move(changed->answer));
+    if constexpr (requires { reply.doubt(Refusal()); }) {
+        reply.doubt(changed->written.error());
+    } else {
+        reply(Outcome<T>(std::unexpected(changed->written.error())));
+    }
+}
+
 template <typename Question, typename Then>
 void Control::on(const std::string& overlay, Question question, Then reply) {
     using Form = decltype(question_form(&Question::operator()));
     using T = typename Form::Answer;
     auto passage = reach(overlay);
     if (!passage) return reply(Outcome<T>(std::unexpected(passage.error())));
-    passage->there([question = std::move(question),
-                    reply = from_afar<T>(std::move(reply), passage->home)](Overlay& found) mutable {
-        const auto part = part_of<typename Form::On>(found);
-        if (!part) return reply(std::unexpected(part.error()));
-        if constexpr (std::is_invocable_v<Question&, typename Form::On&>) {
-            // A change is answered when it is on the disk.
-            found.when_written([reply, answer = Outcome<T>(question(**part))](
-                                   const Outcome<void>& written) mutable {
-                if (!written && answer) answer = std::unexpected(written.error());
-                reply(std::move(answer));
+    if constexpr (std::is_invocable_v<Question&, typename Form::On&>) {
+        // A change is answered when it is on the disk.
+        const auto answered = from_afar<Changed<T>>(
+            [reply = std::move(reply)](Outcome<Changed<T>> changed) mutable {
+                pass_change_on(std::move(changed), reply);
+            },
+            passage->home);
+        passage->there([question = std::move(question), answered](Overlay& found) mutable {
+            const auto part = part_of<typename Form::On>(found);
+            if (!part) return answered(std::unexpected(part.error()));
+            found.when_written(
+                [answered, answer = Outcome<T>(question(**part))](Outcome<void> written) mutable {
+                    answered(Changed<T>{std::move(answer), std::move(written)});
+                });
+        });
+    } else {
+        passage->there(
+            [question = std::move(question),
+             reply = from_afar<T>(std::move(reply), passage->home)](Overlay& found) mutable {
+                const auto part = part_of<typename Form::On>(found);
+                if (!part) return reply(std::unexpected(part.error()));
+                question(**part, reply);
             });
-        } else {
-            question(**part, reply);
-        }
-    });
+    }
 }
 
 inline void Control::publish(const std::string& overlay, Publish wanted,

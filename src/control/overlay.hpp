@@ -96,7 +96,9 @@ public:
     virtual void load_state(LoadState wanted, Reply<void> reply) = 0;
     /// `expected`: the version that the key must have here. `when_written` deletes a large set.
     virtual Outcome<void> erase_state(const std::string& key, std::optional<Stamp> expected) = 0;
-    virtual Outcome<StateEntryView> count_state(const std::string& key, std::int64_t change) = 0;
+    virtual Outcome<StateEntryView> count_state(const CountState& wanted) = 0;
+    /// Replies when the disk has just taken a write. A refusal has changed nothing.
+    virtual void await_disk(Reply<void> reply) = 0;
     virtual void change_state_set(ChangeStateSet wanted, Reply<StateEntryView> reply) = 0;
 };
 

@@ -67,6 +67,16 @@ struct ChangeStateSet {
     std::vector<std::string> removed;  ///< Before the others are added.
 };
 
+/// Followed by a hash. The value is the change that a request with an id has counted.
+inline constexpr std::string_view kReceiptPrefix = ".grapevine/r/";
+
+struct CountState {
+    std::string key;
+    std::int64_t change = 0;
+    /// If given, the change counts once, however often it is repeated within kReceiptLifetimeMs.
+    std::string request_id{};
+};
+
 struct PutState {
     std::string key;
     std::string value;

@@ -87,6 +87,34 @@ def test_a_dead_disk_stops_neither_protocol_nor_api():
             reader.close()
 
 
+def test_a_refused_increment_does_not_count_and_one_with_an_id_counts_once():
+    with tempfile.TemporaryDirectory(prefix="gv-dead-") as folder, \
+            Disk(pathlib.Path(folder), cluster(1).pop("d1")) as disk:
+        def change(key, body):
+            answer = disk.agent.ask_overlay("PUT", f"/state/{key}", body)
+            kind = answer.json.get("type", "").rpartition(":")[2]
+            return answer.status, kind if answer.status != 200 else answer.json.get("count")
+
+        def stalled(key, body):
+            disk.flag.touch()
+            answer = change(key, body)
+            disk.flag.unlink()
+            wait_until(lambda: disk.agent.ask("GET", "/v1/ready").status == 200, 20, "it is back")
+            return answer
+
+        check(stalled("plain", {"add": 1}) == (503, "unavailable"), "an increment is refused")
+        check(change("plain", {"add": 1}) == (200, 1), "and has not counted")
+        once = {"add": 1, "request_id": "x" * 256}
+        check(stalled("once", once) == (503, "unconfirmed"), "one with an id may have counted")
+        check(change("once", once) == (200, 1), "and counts once")
+        disk.agent.kill()
+        disk.agent.start()
+        check(change("once", once) == (200, 1), "also after a restart")
+        check(change("once", {"add": 1, "request_id": "x" * 257})[0] == 422, "an id has a limit")
+        check(stalled("new?version=", {"value": "1"}) == (504, "unknown-outcome"),
+              "a write with a condition must not be repeated")
+
+
 def ports_of(agent):
     answer = agent.ask_overlay("GET", "/services/web")
     return [each["port"] for each in answer.json["instances"]] if answer.status == 200 else []

@@ -35,6 +35,7 @@ struct StateChange {
     };
     struct Add {
         std::int64_t change = 0;
+        std::string request_id;
     };
     struct Elements {
         std::vector<std::string> added;
@@ -52,6 +53,7 @@ struct ChangeFields {
     std::optional<std::uint64_t> ttl_ms;
     std::optional<std::uint64_t> add;
     std::optional<std::uint64_t> subtract;
+    std::optional<std::string> request_id;
     std::optional<std::vector<std::string>> added;
     std::optional<std::vector<std::string>> removed;
 };
@@ -63,6 +65,11 @@ void add_fields(BodyFields& from, ChangeFields& body) {
     from.add_optional("ttl_ms", body.ttl_ms, {.min = 1, .max = kStateLifetimeMaxMs});
     from.add_optional("add", body.add, {.max = kStepMax});
     from.add_optional("subtract", body.subtract, {.max = kStepMax});
+    from.add_optional("request_id", body.request_id,
+                      {.about = "With add or subtract: the change counts once, however often it is "
+                                "repeated with this id within an hour.",
+                       .min = 1,
+                       .max = kRequestIdBytesMax});
     from.add_optional("elements_add", body.added, {.max = kStateElementsMax});
     from.add_optional("elements_remove", body.removed, {.max = kStateElementsMax});
 }
@@ -163,6 +170,11 @@ Outcome<StateChange> decode_state_change(std::string_view json) {
                       "elements_add with elements_remove",
                       "value");
     }
+    if (body.request_id && (is_set || body.has_value || body.request_id->empty())) {
+        return refuse(Refusal::Code::invalid, "is empty, or is not for a counter",
+                      "give one with add or subtract, or leave it out", "request_id");
+    }
+    GV_TRY_VOID(check_size("request_id", body.request_id.value_or("").size(), kRequestIdBytesMax));
     using Texts = std::vector<std::string>;
     if (is_set) {
         return StateChange{StateChange::Elements{std::move(body.added).value_or(Texts()),
@@ -172,7 +184,7 @@ Outcome<StateChange> decode_state_change(std::string_view json) {
         return StateChange{StateChange::Value{std::string(as_text(body.value)), body.ttl_ms}};
     }
     const auto step = static_cast<std::int64_t>(body.add ? *body.add : *body.subtract);
-    return StateChange{StateChange::Add{body.add ? step : -step}};
+    return StateChange{StateChange::Add{body.add ? step : -step, body.request_id.value_or("")}};
 }
 
 Outcome<control::LoadState> decode_state_load(std::string_view json) {
@@ -382,6 +394,17 @@ void handle_list_state(Service& service, const CallPointer& call) {
                [&service, call](const control::Services&) { list_state(service, call); });
 }
 
+/// Such a change can have been made in part when the disk fails.
+template <typename Question, typename Then>
+void change_in_steps(Service& service, const CallPointer& call, Question question, Then then) {
+    service.control().on(call->path_value("overlay"), std::move(question),
+                         [reply = answer(call, then)]<typename T>(Outcome<T> outcome) {
+                             if (!outcome && outcome.error().code == Refusal::Code::unavailable)
+                                 return reply.doubt(outcome.error());
+                             reply(std::move(outcome));
+                         });
+}
+
 void handle_load_state(Service& service, const CallPointer& call) {
     auto load = decode_state_load(call->request.body);
     if (!load) return call->refuse(load.error());
@@ -389,11 +412,36 @@ void handle_load_state(Service& service, const CallPointer& call) {
         if (const auto checked = check_key(*call, entry.key); !checked)
             return call->refuse(checked.error());
     }
-    ask(service, call,
+    change_in_steps(
+        service, call,
         [wanted = *std::move(load)](control::OverlayMap& overlay,
                                     control::Reply<void> reply) mutable {
             overlay.load_state(std::move(wanted), std::move(reply));
-        });
+        },
+        AsJson());
+}
+
+/// A repeated change with a condition would be refused because of its own first attempt.
+Repetition repetition_of(const Call& call) {
+    const bool has_condition =
+        call.query_value("version") || !Preconditions(call.request).given().empty();
+    return has_condition ? Repetition::harmful : Repetition::harmless;
+}
+
+void count_state(Service& service, const CallPointer& call, const control::CountState& wanted) {
+    const auto count = [&control = service.control(), call, wanted](Repetition repetition) {
+        control.on(
+            call->path_value("overlay"),
+            [wanted](control::OverlayMap& map) { return map.count_state(wanted); },
+            Answering<decltype(&reply_entry)>{call, reply_entry, repetition});
+    };
+    if (!wanted.request_id.empty()) return count(Repetition::harmless);
+    ask(
+        service, call,
+        [](control::OverlayMap& map, control::Reply<void> reply) {
+            map.await_disk(std::move(reply));
+        },
+        [count](const Call& /*call*/) { count(Repetition::harmful); });
 }
 
 void handle_put_state(Service& service, const CallPointer& call) {
@@ -401,38 +449,42 @@ void handle_put_state(Service& service, const CallPointer& call) {
     auto change = read_change(*call);
     if (!change) return call->refuse(change.error());
     const std::string& key = call->path_value("key");
-    const auto put = [&](auto question) { ask(service, call, std::move(question), reply_entry); };
     if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
-        return put([wanted = control::PutState{key, value->bytes, value->lifetime_ms},
-                    version = call->query_value("version"),
-                    conditions = Preconditions(call->request)](
-                       control::OverlayMap& map) mutable -> Outcome<control::StateEntryView> {
-            wanted.expected = GV_TRY(parse_version(version));
-            GV_TRY_VOID(check_preconditions(conditions, map, wanted.key));
-            return map.put_state(wanted);
-        });
+        return service.control().on(
+            call->path_value("overlay"),
+            [wanted = control::PutState{key, value->bytes, value->lifetime_ms},
+             version = call->query_value("version"), conditions = Preconditions(call->request)](
+                control::OverlayMap& map) mutable -> Outcome<control::StateEntryView> {
+                wanted.expected = GV_TRY(parse_version(version));
+                GV_TRY_VOID(check_preconditions(conditions, map, wanted.key));
+                return map.put_state(wanted);
+            },
+            Answering<decltype(&reply_entry)>{call, reply_entry, repetition_of(*call)});
     }
-    if (const auto* add = std::get_if<StateChange::Add>(&change->what)) {
-        return put(
-            [key, by = add->change](control::OverlayMap& map) { return map.count_state(key, by); });
-    }
+    if (const auto* add = std::get_if<StateChange::Add>(&change->what))
+        return count_state(service, call, {key, add->change, add->request_id});
     auto& elements = std::get<StateChange::Elements>(change->what);
-    put([wanted =
+    change_in_steps(
+        service, call,
+        [wanted =
              control::ChangeStateSet{key, std::move(elements.added), std::move(elements.removed)}](
             control::OverlayMap& map, control::Reply<control::StateEntryView> reply) mutable {
-        map.change_state_set(std::move(wanted), std::move(reply));
-    });
+            map.change_state_set(std::move(wanted), std::move(reply));
+        },
+        reply_entry);
 }
 
 void handle_erase_state(Service& service, const CallPointer& call) {
     const std::string& key = call->path_value("key");
     if (const auto checked = check_key(*call, key); !checked) return call->refuse(checked.error());
-    ask(service, call,
+    service.control().on(
+        call->path_value("overlay"),
         [key, version = call->query_value("version"),
          conditions = Preconditions(call->request)](control::OverlayMap& map) -> Outcome<void> {
             GV_TRY_VOID(check_preconditions(conditions, map, key));
             return map.erase_state(key, GV_TRY(parse_version(version)));
-        });
+        },
+        Answering<AsJson>{call, {}, repetition_of(*call)});
 }
 
 }  // namespace

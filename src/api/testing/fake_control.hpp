@@ -159,9 +159,10 @@ public:
     }
     void load_state(control::LoadState, control::Reply<void> reply) override { reply({}); }
     Outcome<void> erase_state(const std::string&, std::optional<Stamp>) override { return {}; }
-    Outcome<control::StateEntryView> count_state(const std::string&, std::int64_t) override {
+    Outcome<control::StateEntryView> count_state(const control::CountState&) override {
         return state("", "");
     }
+    void await_disk(control::Reply<void> reply) override { reply({}); }
     void change_state_set(control::ChangeStateSet,
                           control::Reply<control::StateEntryView> reply) override {
         reply(state("", ""));

@@ -113,10 +113,13 @@ struct StateCount : StateChange {
     using StateChange::StateChange;
 
     Option<std::int64_t> change{this, "change NUMBER", "What to add; may be negative.", Preset{1}};
+    TextOption id{this, "--request-id ID",
+                  "Count once, however often the command is repeated within an hour.", NotEmpty{}};
 
     Attempt<void> run() override {
-        if (*change < 0) return send({{"subtract", -*change}});
-        return send({{"add", *change}});
+        json::object body{{*change < 0 ? "subtract" : "add", std::abs(*change)}};
+        if (!id->empty()) body["request_id"] = *id;
+        return send(body);
     }
 };
 

@@ -5,6 +5,7 @@
 
 #include "daemon/limits.hpp"
 #include "runtime/log.hpp"
+#include "storage/overlay_image.hpp"
 #include "storage/state_image.hpp"
 
 namespace grapevine::daemon {
@@ -14,7 +15,7 @@ constexpr Duration kRetryPause = std::chrono::seconds(1);
 
 Refusal disk_is_silent() {
     return {Refusal::Code::unavailable, "the disk that holds the state does not answer",
-            "it may be written later; check the disk, and what it is mounted from", ""};
+            "check the disk, and what it is mounted from", ""};
 }
 
 /// Frees a few at a time: behind a slow disk they can be a million.
@@ -159,6 +160,7 @@ void Writes::map_written(const Wanting& wanting, const Outcome<void>& written) {
         std::swap(changes_, *tried);
     }
     free_in_turns(loop_, tried);
+    if (written && !wanting.empty()) flushed_at_ = loop_.now();
     for (const auto& wanted : wanting) end(wanted, written);
     if (written && has_refused_) write_batch({{}, storage::Durability::flush}, nullptr);
     if (written) return write_map_when_due();
@@ -187,6 +189,17 @@ void Writes::when_written(std::move_only_function<void(Outcome<void>)> done) {
     wanted->done = std::move(done);
     std::erase_if(waiting_, [](const auto& waiting) { return waiting.expired(); });
     waiting_.push_back(wanted);
+}
+
+void Writes::await_disk(control::Reply<void> done) {
+    if (loop_.now() < flushed_at_ + kDiskProof) return done({});
+    // The store flushes only what has changed, so a row is written, and deleted again.
+    const std::string bucket = storage::bucket_of(overlay_);
+    collect([&] {
+        write({{{bucket, "probe", Bytes(1)}, {bucket, "probe", std::nullopt}},
+               storage::Durability::flush});
+    });
+    when_written(std::move(done));
 }
 
 void Writes::refuse_waiting(const Refusal& refusal) {

@@ -21,7 +21,7 @@ namespace grapevine::daemon {
 /// What one native overlay writes to the disk. Nothing here waits for it. What depends on a write
 /// does: datagrams (`hold`), and answers to users (`when_written`).
 ///
-/// A disk that does not answer within kPatience counts as one that failed: answers are refused, and
+/// A disk that does not answer within kPatience counts as one that failed: users are told so, and
 /// datagrams go. The overlay then continues without it, until it answers. But before its first
 /// writes are on the disk an overlay sends nothing at all, unless `let_first_writes_fail`.
 ///
@@ -36,6 +36,8 @@ namespace grapevine::daemon {
 class Writes {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(3);
+    /// So a busy counter pays for one flush with each change, and not for two.
+    static constexpr Duration kDiskProof = std::chrono::milliseconds(500);
     /// Longer than a change takes to reach the readers of all members.
     static constexpr Duration kMapPause = std::chrono::milliseconds(200);
     /// While other members keep writing. A transaction costs more than many cells in it.
@@ -74,6 +76,10 @@ public:
     }
     /// Calls `done` when the last collected change is on the disk; see control::Overlay.
     void when_written(std::move_only_function<void(Outcome<void>)> done);
+    /// Calls `done` when the disk has taken a flushed write; at once if it has taken a user's
+    /// change of the map within kDiskProof. What cannot be repeated asks this first, so that a
+    /// stalled disk refuses it unchanged.
+    void await_disk(control::Reply<void> done);
 
     /// Whether a datagram has to wait.
     [[nodiscard]] bool must_wait(bool is_dependent) const;
@@ -119,6 +125,7 @@ private:
     bool has_begun_ = false;  ///< The first writes are on the disk.
     bool is_late_ = false;    ///< The disk does not answer.
     std::optional<Refusal> failure_;
+    Instant flushed_at_ = Instant::min();  ///< A change of the map, for a user.
     std::vector<Task> held_;
     std::uint64_t dropped_ = 0;
     /// The latest flushed write of each bucket and key that is not on the disk, and its number.

@@ -124,6 +124,15 @@ TEST_F(WritesTest, a_disk_that_does_not_answer_counts_as_one_that_failed) {
     EXPECT_TRUE(writes.must_wait(true));
 }
 
+TEST_F(WritesTest, a_disk_that_has_written_nothing_for_a_user_is_asked_first) {
+    begin();
+    writes.await_disk([this](const Outcome<void>& outcome) { answers.push_back(outcome); });
+    ASSERT_EQ(disk.size(), 1U);
+    EXPECT_TRUE(answers.empty());
+    answer(std::unexpected(kFull));
+    EXPECT_EQ(answers.at(0).error(), kFull);
+}
+
 TEST_F(WritesTest, changes_of_the_map_are_collected_while_one_write_is_under_way) {
     begin();
     writes.write(cell("k", 1));

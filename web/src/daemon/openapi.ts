@@ -563,6 +563,7 @@ export interface components {
             ttl_ms?: number;
             add?: number;
             subtract?: number;
+            request_id?: string;
             elements_add?: string[];
             elements_remove?: string[];
         };

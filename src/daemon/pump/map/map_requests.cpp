@@ -5,7 +5,10 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "base/text/encoding.hpp"
 #include "control/consul/flags.hpp"
+#include "crypto/hash.hpp"
+#include "daemon/limits.hpp"
 #include "daemon/pump/map/state_load.hpp"
 #include "daemon/pump/views.hpp"
 #include "overlay/services.hpp"
@@ -55,6 +58,13 @@ Refusal no_such_key() {
             "list them with: grapevine state list", "key"};
 }
 
+std::string receipt_key_of(const control::CountState& wanted) {
+    const std::string both =
+        fmt::format("{} {}{}", wanted.key.size(), wanted.key, wanted.request_id);
+    const crypto::Digest hash = crypto::sha256(as_bytes(both));
+    return std::string(control::kReceiptPrefix) + to_base64url(std::span(hash).first(18));
+}
+
 }  // namespace
 
 void MapRequests::when_written(LongTasks::Done done) {
@@ -78,7 +88,7 @@ std::invoke_result_t<Write, Instant> MapRequests::write_state(Write write) {
     const Instant now = pump_.loop.now();
     pump_.sync_wall_clock(now);
     auto written = write(now);
-    // If the disk write fails, the change is refused, although other members have it already.
+    // If the disk write fails, the outcome is unknown: other members may have the change already.
     pump_.drain_change();
     return written;
 }
@@ -181,13 +191,35 @@ Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Sta
     });
 }
 
-Outcome<control::StateEntryView> MapRequests::count_state(const std::string& key,
-                                                          std::int64_t change) {
-    GV_TRY_VOID(overlay_.gates().check_may_change(key));
-    return write_state([&](Instant now) -> Outcome<control::StateEntryView> {
-        return view_of(GV_TRY(
-            overlay_.node(now)->state(now)->count(overlay_.node().moment(now), key, change)));
-    });
+Outcome<control::StateEntryView> MapRequests::count_state(const control::CountState& wanted) {
+    GV_TRY_VOID(overlay_.gates().check_may_change(wanted.key));
+    const std::string receipt = wanted.request_id.empty() ? "" : receipt_key_of(wanted);
+    const std::string change = std::to_string(wanted.change);
+    const auto earlier = receipt.empty() ? std::unexpected(no_such_key()) : state(receipt, {});
+    if (earlier && earlier->value != change) {
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("a request with this id has added {}", earlier->value),
+                      "give each change an id of its own", "request_id");
+    }
+    // In one input, so that both are in one transaction. A repetition writes the receipt again, so
+    // its answer waits for the disk too.
+    const auto count = [&](const auto& map, protocol::Moment moment) -> Outcome<void> {
+        if (!receipt.empty()) GV_TRY(map->put(moment, receipt, change, {kReceiptLifetimeMs}));
+        if (earlier) return {};
+        const auto counted = map->count(moment, wanted.key, wanted.change);
+        if (counted) return {};
+        if (!receipt.empty()) GV_TRY(map->erase(moment, receipt, std::nullopt));
+        return std::unexpected(counted.error());
+    };
+    GV_TRY_VOID(write_state([&](Instant now) {
+        return count(overlay_.node(now)->state(now), overlay_.node().moment(now));
+    }));
+    return state(wanted.key, {});
+}
+
+void MapRequests::await_disk(control::Reply<void> reply) {
+    if (const auto usable = check_store(); !usable) return reply(usable);
+    pump_.writes.await_disk(std::move(reply));
 }
 
 void MapRequests::change_state_set(control::ChangeStateSet wanted,
@@ -240,8 +272,12 @@ LongTasks::Step MapRequests::map_reader(control::ListState wanted,
     const std::size_t first_keys = std::min(wanted.limit + 1, kReadStepKeys);
     return [this, rest = std::move(wanted), take = std::move(take), keys = first_keys]() mutable {
         // What hosts publish of their services is shown by commands of its own, and only there.
-        const auto is_hidden = [&](const std::string& key) {
-            return key.starts_with(service::kPrefix) && !rest.prefix.starts_with(service::kPrefix);
+        // Returns the prefix that hides a key, or nothing.
+        const auto hiding = [&](const std::string& key) {
+            for (const std::string_view each : {service::kPrefix, control::kReceiptPrefix}) {
+                if (key.starts_with(each) && !rest.prefix.starts_with(each)) return each;
+            }
+            return std::string_view();
         };
         const Instant now = pump_.loop.now();
         pump_.sync_wall_clock(now);
@@ -249,12 +285,13 @@ LongTasks::Step MapRequests::map_reader(control::ListState wanted,
             overlay_.node().state().list(overlay_.node().moment(now), rest.prefix, rest.after,
                                          std::exchange(keys, kReadStepKeys), kReadStepBytes);
         for (protocol::StateEntry& entry : page.entries) {
-            if (!is_hidden(entry.key) && !take(view_of(std::move(entry)))) return Progress::done;
+            if (hiding(entry.key).empty() && !take(view_of(std::move(entry))))
+                return Progress::done;
         }
         rest.after = std::move(page.next);
-        // Skip the other services: the ids in their keys are hexadecimal.
-        if (is_hidden(rest.after))
-            rest.after = std::max(rest.after, std::string(service::kPrefix) + '~');
+        // Skip the other hidden keys: they continue with a letter, a digit, '-' or '_'.
+        if (const std::string_view prefix = hiding(rest.after); !prefix.empty())
+            rest.after = std::max(rest.after, std::string(prefix) + '~');
         return rest.after.empty() ? Progress::done : Progress::more;
     };
 }
@@ -344,6 +381,7 @@ void MapRequests::note_state(const overlay::Overlay::StateChanged& changed) {
 
 void MapRequests::note_entry(const std::string& key) {
     changed_sets_.erase(key);
+    if (key.starts_with(control::kReceiptPrefix)) return;
     if (key.starts_with(service::kPrefix))
         return pump_.note(overlay::service_news(overlay_, pump_.loop.now(), key));
     const auto& node = overlay_.node();

@@ -29,8 +29,8 @@ public:
     Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override;
     void load_state(control::LoadState wanted, control::Reply<void> reply) override;
     Outcome<void> erase_state(const std::string& key, std::optional<Stamp> expected) override;
-    Outcome<control::StateEntryView> count_state(const std::string& key,
-                                                 std::int64_t change) override;
+    Outcome<control::StateEntryView> count_state(const control::CountState& wanted) override;
+    void await_disk(control::Reply<void> reply) override;
     void change_state_set(control::ChangeStateSet wanted,
                           control::Reply<control::StateEntryView> reply) override;
 

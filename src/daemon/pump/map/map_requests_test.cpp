@@ -35,6 +35,27 @@ TEST_F(MapRequestsTest, a_write_that_expects_an_older_version_is_refused) {
     EXPECT_EQ(map().state("color", "").value().value, "green");
 }
 
+TEST_F(MapRequestsTest, an_increment_with_an_id_counts_once) {
+    disk_ = refuse(Refusal::Code::unavailable, "the disk is full");
+    ASSERT_TRUE(map().count_state({"orders", 2, "first"}));
+    ASSERT_FALSE(written());
+    disk_ = {};
+    until([&] { return map().count_state({"orders", 2, "first"}).has_value(); });
+    ASSERT_TRUE(written());
+    EXPECT_EQ(map().state("orders", "").value().count, 2);
+    EXPECT_EQ(map().count_state({"orders", 3, "first"}).error().code, Refusal::Code::conflict);
+    EXPECT_EQ(map().count_state({"orders", 2, "second"}).value().count, 4);
+    EXPECT_EQ(map().count_state({"other", 2, "first"}).value().count, 2);
+    EXPECT_EQ(list({}).entries.size(), 2U) << "the receipts are hidden";
+}
+
+TEST_F(MapRequestsTest, a_refused_increment_does_not_use_its_id_up) {
+    ASSERT_TRUE(map().put_state({.key = "orders", .value = "no counter"}));
+    ASSERT_FALSE(map().count_state({"orders", 1, "first"}));
+    ASSERT_TRUE(map().erase_state("orders", std::nullopt));
+    EXPECT_EQ(map().count_state({"orders", 1, "first"}).value().count, 1);
+}
+
 TEST_F(MapRequestsTest, a_list_ends_at_its_limit_and_says_where_to_continue) {
     for (const char* key : {"a", "b", "c"}) ASSERT_TRUE(map().put_state({.key = key}));
     const control::StatePage first = list({.limit = 2});

@@ -40,7 +40,7 @@ TEST_F(SnapshotReaderTest, reads_only_the_tables_that_are_asked_for) {
 }
 
 TEST_F(SnapshotReaderTest, shows_a_counter_by_its_value) {
-    ASSERT_TRUE(pump_->map().count_state("visits", 12));
+    ASSERT_TRUE(pump_->map().count_state({"visits", 12}));
     const sql::Snapshot rows = read({sql::Table::state});
     ASSERT_EQ(rows.state.size(), 1U);
     EXPECT_EQ(rows.state[0].type, "counter");
