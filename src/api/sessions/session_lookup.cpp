@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/json/encode.hpp"
+#include "base/text.hpp"
 #include "control/choice/choice.hpp"
 #include "control/services_lookup.hpp"
 
@@ -84,11 +85,31 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
               const auto open = weak.lock();
               open&& lookup.obstacle() ? open->end("overlay_left") : wake();
           })),
-      attachment_(services_->readers().attach(
-          {control::ReaderKind::session, wanted_.who, {wanted_.name}, {}, {}, {wanted_.tags}},
-          [wake = wake_](const control::ListDemand&) { wake(); })) {}
+      asked_name_(wanted_.name),
+      attachment_(attach()) {}
+
+control::ServiceReaders::Attachment SessionLookup::attach() {
+    return services_->readers().attach(
+        {control::ReaderKind::session, wanted_.who, {wanted_.name}, {}, {}, {wanted_.tags}},
+        [wake = wake_](const control::ListDemand&) { wake(); });
+}
+
+void SessionLookup::follow_spelling() {
+    auto names = services_->lookup().names_like(control::dns_label(asked_name_));
+    has_found_asked_name_ = std::ranges::count(names, asked_name_) > 0;
+    std::erase_if(names, [this](const std::string& name) {
+        return (has_found_asked_name_ ? name : to_lower(name)) != asked_name_;
+    });
+    if (names.size() != 1 || names.front() == wanted_.name) return;
+    wanted_.name = names.front();
+    attachment_ = attach();
+    confirmed_index_ = 0;
+    sent_ = avoided_ = nullptr;
+    hosts_.clear();
+}
 
 void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
+    if (!has_found_asked_name_) follow_spelling();
     const control::ServiceLookup& lookup = services_->lookup();
     if (!lookup.knows(wanted_.name) || !control_.check_view(overlay_)) return;
     const auto outlook = services_->outlook(wanted_.name);

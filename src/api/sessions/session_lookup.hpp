@@ -49,6 +49,10 @@ private:
         std::optional<std::int64_t> rtt_us{};
     };
 
+    [[nodiscard]] control::ServiceReaders::Attachment attach();
+    /// HTTP clients write a host in lower case. So, as in DNS, such a name means the one service
+    /// that differs from it only in case, until a service has the name itself.
+    void follow_spelling();
     [[nodiscard]] std::string read_difference(const control::Outlook& outlook);
     [[nodiscard]] std::shared_ptr<const control::ServiceList> avoided_of(
         const control::ServiceList& list, const control::Outlook& outlook) const;
@@ -73,6 +77,8 @@ private:
     Wanted wanted_;
     std::function<void()> wake_;
     std::shared_ptr<void> change_handle_;
+    std::string asked_name_;  ///< `wanted_` has the name of the service that is followed.
+    bool has_found_asked_name_ = false;
     control::ServiceReaders::Attachment attachment_;
     std::uint64_t confirmed_index_ = 0;
     std::shared_ptr<const control::ServiceList> sent_;
