@@ -199,7 +199,12 @@ Attempt<ResolverLines> lines_for_docker(const NameServer& /*server*/) {
 #   systemd-resolved   DNSStubListenerExtra={0}
 #   dnsmasq            listen-address=127.0.0.1,{0}
 #   unbound            server: interface: 127.0.0.1 interface: {0}
+#                              ip-freebind: yes
 #                              access-control: {0}/16 allow
+#                              access-control: 172.16.0.0/12 allow
+# For systemd-resolved, that file is /etc/systemd/resolved.conf.d/docker.conf, below [Resolve].
+# For dnsmasq, replace bind-interfaces with bind-dynamic: it can start before the bridge exists.
+# Containers of Compose have networks of their own. For unbound, allow those outside of that range.
 # Add this key to /etc/docker/daemon.json. Then: systemctl restart docker
 {{"dns": ["{0}"]}}
 )",

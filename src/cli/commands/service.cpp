@@ -161,17 +161,18 @@ struct ServiceRegister : OverlayCommand {
                      Range{1, INT32_MAX}};
     Flag is_kept{this, "--keep",
                  "With --pid: run as long as it, and register whenever the daemon lacks it."};
-    TextOption unit{this, "--unit UNIT",
-                    "With --keep, in this unit: go on if it gets another main process."};
+    TextOption unit{this, "--unit UNIT", "With --keep, in this unit: follow its main process."};
     IfAwake if_awake{this};
 
     Attempt<void> run() override {
         const std::string& id = options.id->empty() ? *name : *options.id;
         json::object body = GV_TRY(options.body(*name));
-        if (*is_kept && *pid == 0)
-            return fail(ExitCode::usage, "--keep needs a process", "name it with --pid PID");
+        if (*is_kept && *pid == 0 && unit->empty()) {
+            return fail(ExitCode::usage, "--keep needs a process",
+                        "name it with --pid PID or --unit UNIT");
+        }
         if (*if_awake && !*is_kept) GV_TRY_VOID(check_awake(connection, console));
-        if (*pid == 0)
+        if (*pid == 0 && !*is_kept)
             return print(GV_TRY(remote.send("PUT", service_path(id), body)), local_service_page);
         body["checks"].as_array().push_back(
             json::object{{"type", "process"}, {"target", std::to_string(*pid)}});
@@ -196,10 +197,13 @@ struct ServiceDeregister : ServiceIdCommand {
     using ServiceIdCommand::ServiceIdCommand;
 
     IfAwake if_awake{this};
+    OrUnit unit{this};
 
     Attempt<void> run() override {
         if (*if_awake) GV_TRY_VOID(check_awake(connection, console));
-        GV_TRY_VOID(remote.remove(service_path(*id)));
+        const std::string meant = GV_TRY(id_in_unit(remote, console, *id, *unit));
+        GV_TRY_VOID(remote.remove(service_path(meant)));
+        if (meant != *id) return {};
         // Each request removes one of the programs that answer to the id. With a port it means one.
         if (parse_number<std::uint16_t>(id->substr(id->rfind('-') + 1))) return {};
         for (std::size_t count = 1; count < kServicesMax; ++count) {

@@ -57,10 +57,20 @@ struct IfAwake : Flag {
     explicit IfAwake(Command* command)
         : Flag(command, "--if-awake", "Send nothing to a daemon that does not answer within 2s.") {}
 };
+/// A unit that was printed again names another id than the one that its running program has.
+struct OrUnit : TextOption {
+    explicit OrUnit(Command* command)
+        : TextOption(command, "--unit UNIT",
+                     "If no instance has the id: the one with this unit's main process.") {}
+};
+/// `id`, unless that option finds another instance.
+Attempt<std::string> id_in_unit(Remote& remote, const Console& console, const std::string& id,
+                                const std::string& unit);
 /// Registers an instance that lives as long as a process or a connection. The answer has its id.
 Attempt<json::value> register_program(Remote& remote, const std::string& id, json::object body);
 /// Registers such an instance whenever the daemon lacks it, until the process `pid` has ended.
-/// The check of that process is the last in `body`. `unit`: ours in systemd, or empty.
+/// The check of that process is the last in `body`. `unit`: ours in systemd, or empty. With a unit,
+/// `pid` may be 0 for the main process that it is about to get.
 Attempt<void> keep_registered(const Connection& connection, const Console& console,
                               json::object body, std::int64_t pid, const std::string& unit);
 

@@ -47,13 +47,15 @@ struct ServiceStop : OverlayCommand {
     TextOption id{this, "id ID", "The id of an instance on this host.", kRequired, NotEmpty{}};
     Deadline timeout{this, "--for", "How long to wait for its readers.", {.preset = "30s"}};
     IfAwake if_awake{this};
+    OrUnit unit{this};
 
     Attempt<void> run() override {
         const std::int64_t wait_ms = timeout.ms();
         if (*if_awake) GV_TRY_VOID(check_awake(connection, console));
-        GV_TRY(remote.send_bytes("PUT", service_path(*id) + "/stopping"));
+        const std::string meant = GV_TRY(id_in_unit(remote, console, *id, *unit));
+        GV_TRY(remote.send_bytes("PUT", service_path(meant) + "/stopping"));
         const json::value answer =
-            GV_TRY(await_readers(connection, console, *id, {.is_drain = true}, wait_ms));
+            GV_TRY(await_readers(connection, console, meant, {.is_drain = true}, wait_ms));
         GV_TRY_VOID(print(answer, readers_table));
         return check_confirmed(answer, console);
     }

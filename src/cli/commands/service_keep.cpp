@@ -95,26 +95,58 @@ Attempt<void> compare_while_running(KeptInstance& instance, std::int64_t pid) {
     return {};
 }
 
+/// Asks the manager that has started this process.
+Attempt<std::string> show_unit(const std::string& unit, const std::string& properties,
+                               const Console& console) {
+    const std::string manager = console.variable("MANAGERPID");
+    const bool is_of_user = !manager.empty() && manager != "1";
+    return ask_systemctl({"show", "-p" + properties, "--", unit},
+                         is_of_user ? console.variable("XDG_RUNTIME_DIR") : "");
+}
+
 /// The process that has taken over without a restart of the unit, as after an upgrade of nginx. 0:
-/// there is none.
+/// there is none. `ended` is 0 while the unit starts.
 Attempt<std::int64_t> next_main_process(const std::string& unit, const Console& console,
                                         std::int64_t ended) {
+    constexpr Duration kPatience = std::chrono::seconds(10);
     const Texts invocation{console.variable("INVOCATION_ID")};
     if (unit.empty() || invocation.front().empty()) return 0;
-    // Systemd may not have noticed the end yet.
-    for (std::chrono::milliseconds pause(10); pause < std::chrono::seconds(10); pause *= 2) {
+    // Systemd may not have noticed the end yet. It limits the time of a start by itself.
+    Duration waited{};
+    for (Duration pause = std::chrono::milliseconds(10); waited < kPatience;
+         pause = std::min(2 * pause, kComparePause)) {
         const std::string shown =
-            GV_TRY(ask_systemctl({"show", "-pMainPID,InvocationID", "--", unit}));
+            GV_TRY(show_unit(unit, "MainPID,InvocationID,ActiveState", console));
         const Texts pids = unit_values(shown, "MainPID");
         if (pids.empty() || unit_values(shown, "InvocationID") != invocation) break;
         const std::int64_t pid = parse_number<std::int32_t>(pids.front()).value_or(0);
         if (pid != ended) return pid;
         std::this_thread::sleep_for(pause);
+        if (unit_values(shown, "ActiveState") != Texts{"activating"}) waited += pause;
     }
     return 0;
 }
 
 }  // namespace
+
+Attempt<std::string> id_in_unit(Remote& remote, const Console& console, const std::string& id,
+                                const std::string& unit) {
+    if (unit.empty()) return id;
+    const auto named = remote.get("/local-services/" + percent_encoded(id));
+    if (named || named.error().code != ExitCode::not_found) return id;
+    // Unlike MainPID, it stays after the process has ended.
+    const Texts pids = unit_values(GV_TRY(show_unit(unit, "ExecMainPID", console)), "ExecMainPID");
+    const auto checks_process = [&](const json::value& view) {
+        const json::value& check = value_at(view, "check");
+        return text_at(check, "type") == "process" && pids == Texts{text_at(check, "target")};
+    };
+    const json::value own = GV_TRY(remote.get("/local-services"));
+    for (const json::value& each : items_at(own, "services")) {
+        if (std::ranges::any_of(items_at(each, "checks"), checks_process))
+            return text_at(value_at(each, "service"), "id");
+    }
+    return id;
+}
 
 Attempt<void> keep_registered(const Connection& connection, const Console& console,
                               json::object body, std::int64_t pid, const std::string& unit) {
@@ -123,6 +155,12 @@ Attempt<void> keep_registered(const Connection& connection, const Console& conso
     // A unit can have a KillSignal that we ignore, and then waits for our request to end.
     Connection brief = connection;
     brief.timeout_seconds = std::min(brief.timeout_seconds, kAwakeSeconds);
+    if (pid == 0) pid = GV_TRY(next_main_process(unit, console, 0));
+    if (pid == 0) {
+        return fail(ExitCode::failed,
+                    fmt::format("{} has no main process, so it is not registered", safe_text(unit)),
+                    "give the unit a PIDFile, or describe the service in a file of services.d");
+    }
     while (pid != 0) {
         body["checks"].as_array().back().as_object()["target"] = std::to_string(pid);
         KeptInstance instance(brief, console, body, pid);

@@ -158,13 +158,14 @@ private:
         return fmt::format(
             "# These commands run as root, also if the unit has User=. None of them can fail it.\n"
             "# The first stays in the background, and registers again what the daemon lacks.\n"
-            "ExecStartPost=-+/bin/sh -c '\"$$@\"; \"$$@\" --keep --unit \"$$0\" &' %n {} --pid "
-            "$MAINPID\n"
+            "# A program that forks may not have written its PIDFile yet.\n"
+            "ExecStartPost=-+/bin/sh -c '[ -z \"$$MAINPID\" ] || \"$$@\" --pid $$MAINPID; "
+            "\"$$@\" --keep --unit \"$$0\" $${{MAINPID:+--pid $$MAINPID}} &' %n {}\n"
             "# The program gets its signal when the readers of the service have let go.\n"
-            "ExecStop=-+{}\n"
+            "ExecStop=-+{} --unit %n\n"
             "# After a failure the instance stays visible, as critical.\n"
             "ExecStopPost=-+/bin/sh -c 'test \"$$SERVICE_RESULT\" != success || exec \"$$@\"' - "
-            "{}\n",
+            "{} --unit %n\n",
             command("register", *name, options.arguments()), command("stop", own, {}),
             command("deregister", own, {}));
     }

@@ -8,9 +8,14 @@
 
 namespace grapevine::cli {
 
-Attempt<std::string> ask_systemctl(std::vector<std::string> arguments) {
+Attempt<std::string> ask_systemctl(std::vector<std::string> arguments,
+                                   const std::string& user_folder) {
     constexpr std::size_t kOutputBytesMax = std::size_t{1024} * 1024;
     arguments.insert(arguments.begin(), "systemctl");
+    if (!user_folder.empty()) {
+        arguments.insert(arguments.begin() + 1, "--user");
+        arguments.insert(arguments.begin(), {"env", "XDG_RUNTIME_DIR=" + user_folder});
+    }
     runtime::Loop loop;
     Outcome<runtime::ProgramResult> ended;
     const auto running =
