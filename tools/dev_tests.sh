@@ -252,6 +252,8 @@ step_old-programs() {
 step_calls() {
     use_program
     GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} JOBS=$JOBS run_logged python3 -B tests/calls/test_calls.py
+    JOBS=$JOBS run_logged python3 -B tests/calls/test_shop.py
+    JOBS=$JOBS run_logged python3 -B tests/calls/test_shop.py --busy
 }
 
 # The clients of Consul that take minutes to fetch, build or run, and Consul itself.

@@ -41,7 +41,7 @@ def install_all_adapters() -> list[Path]:
 
 
 def name_of(adapter: Path) -> str:
-    return adapter.name.removeprefix("adapter-")
+    return adapter.name.removeprefix("other-").removeprefix("adapter-")
 
 
 def start_adapter(*command: str | Path, **variables: str) -> Program:
@@ -141,6 +141,23 @@ def a_host_is_read_in_lower_case(caller: Caller) -> None:
     for host in (name.upper(), name.title()):
         ports = [each.port for each in caller.send("GET", host, "ok/ok", OK)]
         same(f"the instances of {host}", ports, caller.ports[:1])
+
+
+def a_name_with_upper_case_can_be_called(caller: Caller) -> None:
+    caller.register(name := caller.service(0).title(), caller.ports[0])
+    caller.send("GET", name, "ok/ok", OK)
+
+
+def a_new_process_calls_while_its_daemon_is_away(caller: Caller) -> None:
+    caller.send("GET", name := caller.service(1), "ok/ok", OK)
+    caller.program.end_input()
+    caller.program.process.wait(PATIENCE_SECONDS)
+    caller.world.kill("a", "STOP")
+    try:
+        caller.start_program()
+        caller.send("GET", name, "ok/ok", OK, timeout_ms=600_000)
+    finally:
+        caller.world.resume("a")
 
 
 def an_unknown_service_fails_until_it_is_registered(caller: Caller) -> None:
@@ -248,8 +265,7 @@ def a_slow_answer_of_a_draining_instance_arrives(caller: Caller) -> None:
         time.sleep(seconds)
         release.set()
         arrivals = caller.finish({"status": 200, "body": "hold"})
-        if method != "GET":
-            same(f"arrivals of a {method}", len(arrivals), 1)
+        same(f"arrivals of a {method}", len(arrivals), 1)
 
 
 def the_last_128_names_are_kept(caller: Caller) -> None:
@@ -296,6 +312,8 @@ CLAIMS: Sequence[Callable[[Caller], None]] = (
     the_request_arrives_unchanged,
     other_urls_pass,
     a_host_is_read_in_lower_case,
+    a_name_with_upper_case_can_be_called,
+    a_new_process_calls_while_its_daemon_is_away,
     an_unknown_service_fails_until_it_is_registered,
     a_refused_request_goes_elsewhere,
     connections_are_kept_alive,

@@ -56,23 +56,38 @@ class _Server(socketserver.ThreadingTCPServer):
     backends: Backends
 
 
-class _Handler(BaseHTTPRequestHandler):
+class BodyReader(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: _Server
-    is_used = False
 
     def handle(self) -> None:
         # Callers give up, and are killed.
         with contextlib.suppress(ConnectionError):
             super().handle()
 
+    def read_body(self) -> str:
+        if self.headers["Transfer-Encoding"] != "chunked":
+            return self.rfile.read(int(self.headers["Content-Length"] or 0)).decode()
+        body = b""
+        while size := int(self.rfile.readline(), 16):
+            body += self.rfile.read(size + 2)[:-2]
+        self.rfile.readline()
+        return body.decode()
+
+
+class _Handler(BodyReader):
+    server: _Server
+    is_used = False
+
     def _serve(self) -> None:
         backends, port = self.server.backends, self.server.server_address[1]
-        arrival = Arrival(port, self.command, self.path, self.headers, self._body(), self.is_used)
+        arrival = Arrival(
+            port, self.command, self.path, self.headers, self.read_body(), self.is_used
+        )
         backends.arrivals.append(arrival)
         self.is_used = True
-        action = self.path.split("/")[1 if backends.arrivals_of(self.path)[0].port == port else 2]
+        is_first = backends.arrivals_of(self.path)[0].port == port
+        action = "ok" if self.path == "/" else self.path.split("/")[1 if is_first else 2]
         if action == "hang-up":
             self.close_connection = True
             return
@@ -85,12 +100,3 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.write(action.encode())
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _serve
-
-    def _body(self) -> str:
-        if self.headers["Transfer-Encoding"] != "chunked":
-            return self.rfile.read(int(self.headers["Content-Length"] or 0)).decode()
-        body = b""
-        while size := int(self.rfile.readline(), 16):
-            body += self.rfile.read(size + 2)[:-2]
-        self.rfile.readline()
-        return body.decode()

@@ -27,6 +27,7 @@ DEFAULT_LANGUAGES = [
     or not (CLIENTS / name / "conformance/named-only").exists()
 ]
 PATIENCE_SECONDS = 40
+_LISTS = tempfile.TemporaryDirectory(prefix="gv-lists")
 _LINTED_BY_THEIR_BUILD = {"scala"}
 _GENERATED = {"node_modules", "dist", "target", "__pycache__"}
 
@@ -36,9 +37,9 @@ class Failure(Exception):
 
 
 def environment(**more: str) -> dict[str, str]:
-    """Without the variables that could name a daemon of the user."""
+    """Without the variables that could name a daemon of the user, or the lists of the user."""
     own = {key: value for key, value in os.environ.items() if not key.startswith("GRAPEVINE_")}
-    return {**own, "GRAPEVINE_BINARY": BINARY, **more}
+    return {**own, "GRAPEVINE_BINARY": BINARY, "GRAPEVINE_LISTS": _LISTS.name, **more}
 
 
 def install(languages: list[str], lint: bool = False, build: bool = True) -> list[str]:
@@ -128,6 +129,9 @@ class Program:
         if not line:
             raise Failure(f"it has ended: {self.errors()}")
         return line.rstrip("\n")
+
+    def has_line(self) -> bool:
+        return not self._lines.empty()
 
     def obey(self, do: str, **given: Any) -> Any:
         self.write(json.dumps({"do": do, **given}))

@@ -8,6 +8,8 @@ import threading
 import time
 
 _BUSY = b"HTTP/1.1 429 Busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n"
+_DOUBT = b'{"type": "urn:grapevine:problem:unknown-outcome", "status": 504, "detail": "the disk"}'
+_UNKNOWN = b"HTTP/1.1 504 Unknown\r\nContent-Length: %d\r\n\r\n%s" % (len(_DOUBT), _DOUBT)
 
 
 class Relay(socketserver.ThreadingTCPServer):
@@ -25,6 +27,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
         self.is_busy = False  # Once: answers a publish with 429.
         self.busy_until = 0.0
+        self.is_in_doubt = False  # Once: answers the change of a key with 504.
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
 
@@ -59,17 +62,22 @@ class _Connection(socketserver.BaseRequestHandler):
         if b"/events HTTP" in data:
             relay.counts["too_early"] += time.monotonic() < relay.busy_until
             if relay.is_busy:
-                while data and not data.endswith(b"}"):
-                    data = self.request.recv(1 << 16)
                 relay.is_busy, relay.busy_until = False, time.monotonic() + 0.9
-                self.request.sendall(_BUSY)
-                return
+                return self._intercept(data, _BUSY)
+        if relay.is_in_doubt and data.startswith(b"PUT") and b"/state/" in data:
+            relay.is_in_doubt = False
+            return self._intercept(data, _UNKNOWN)
         if b"/confirm HTTP" in data:
             relay.counts["confirms"] += 1
             relay.may_confirm.wait()
             if relay.is_old:
                 data = data.replace(b"/confirm HTTP", b"/unknown HTTP")
         daemon.sendall(data)
+
+    def _intercept(self, data: bytes, answer: bytes) -> None:
+        while data and not data.endswith(b"}"):
+            data = self.request.recv(1 << 16)
+        self.request.sendall(answer)
 
     def _answer(self, data: bytes) -> bool:
         mark = self.server.cut_after

@@ -20,6 +20,7 @@ from languages import (
     environment,
     install,
 )
+from parity import check_parity, versions_of
 from scenario import ERRORS, Driver, play
 
 SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
@@ -32,6 +33,8 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
     try:
         if name == "adapters":
             return check_adapters(adapters_of(languages))
+        if name == "parity":
+            return check_parity(versions_of(languages))
         if name == "browser":
             check_browser()
         elif name == "fork":
@@ -52,7 +55,7 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
 def main() -> int:
     # A shell starts background jobs with SIGINT ignored, and the drivers would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    everything = [*SCENARIOS, "adapters", "fork", "own", "chat", "browser"]
+    everything = [*SCENARIOS, "adapters", "parity", "fork", "own", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
@@ -75,7 +78,7 @@ def main() -> int:
             if name == "token_owner" and os.geteuid() != 0:
                 print("LEFT OUT: token_owner, which needs root to act as another user")
                 continue
-            if name == "adapters" and not adapters_of(languages):
+            if name in ("adapters", "parity") and not adapters_of(languages):
                 continue
             if name == "fork" and "python" not in languages:
                 continue

@@ -138,6 +138,20 @@ class World(contextlib.ExitStack):
     def exists(self, path: str) -> bool:
         return Path(path).exists()
 
+    def saved_lists(self, folder: str) -> dict[str, Any]:
+        """The rights of the folder, and the number of instances in each of its lists."""
+        try:
+            lists = [json.loads(path.read_bytes()) for path in Path(folder).glob("*.json")]
+            mode = f"{os.stat(folder).st_mode & 0o777:o}"
+        except FileNotFoundError:
+            return {}
+        return {"mode": mode, "instances": sorted(len(each["instances"]) for each in lists)}
+
+    def change_lists(self, folder: str, mode: str = "700", age_seconds: int = 0) -> None:
+        os.chmod(folder, int(mode, 8))
+        for path in Path(folder).iterdir():
+            os.utime(path, (time.time() - age_seconds,) * 2)
+
     def relay(self, name: str, to: str) -> str:
         """Starts a proxy before a daemon, and returns its URL."""
         relay = self._relays[name] = self.enter_context(Relay(self.port(to)))
@@ -149,6 +163,9 @@ class World(contextlib.ExitStack):
 
     def busy(self, relay: str) -> None:
         self._relays[relay].is_busy = True
+
+    def doubt(self, relay: str) -> None:
+        self._relays[relay].is_in_doubt = True
 
     def old(self, relay: str) -> None:
         self._relays[relay].is_old = True

@@ -99,6 +99,7 @@ class Fleet:
         self._folder = folder
         self.hosts = [Host(network, folder, key) for _ in range(4)]
         self.caller = self.hosts[0]
+        self.writers: dict[str, Program] = {}  # A second process of each adapter.
         self.paths: list[str] = []  # Of the present requests: one for each adapter.
         self.all_servers: list[Server] = []
         self.servers = [self.start_server(host) for host in self.hosts[1:]]
@@ -150,12 +151,33 @@ def crash(fleet: Fleet) -> None:
     os.kill(server.pid, signal.SIGKILL)
 
 
+def hold_writes(fleet: Fleet, server: Server) -> None:
+    """Until the server holds a POST of each writer, whose timeout is too long for this test."""
+    for name, writer in fleet.writers.items():
+        path = f"/write/{name}"
+        while not server.arrivals(path):
+            writer.write(json.dumps({"do": "send", "method": "POST", "url": f"http://web{path}",
+                                     "body": "order", "timeout_ms": 600_000}))
+            wait_for(f"a POST of {name}", lambda: writer.has_line() or server.arrivals(path))
+            if writer.has_line():
+                writer.read()
+
+
 def pull_plug(fleet: Fleet) -> None:
+    # Their start takes seconds, which the held requests do not have.
+    for writer in fleet.writers.values():
+        writer.obey("send", method="GET", url="http://web/")
     fleet.hold_requests(server := fleet.servers.pop())
+    hold_writes(fleet, server)
     # TCP does not repeat a request that was acknowledged, so that loss is the hardest to notice.
     time.sleep(ACKNOWLEDGEMENT_SECONDS)
     server.host.unplug()
     wait_for("the death of the host", lambda: server.host.name not in fleet.caller.alive_members())
+    for name, writer in fleet.writers.items():
+        try:
+            writer.read()
+        except Failure:
+            raise Failure(f"a POST of {name} still waits for the lost host") from None
 
 
 # The last two each cost a server.
@@ -212,8 +234,10 @@ def go_through(event: str, fleet: Fleet, programs: dict[str, Program]) -> Iterat
 def run(adapters: list[Path], events: list[str], folder: Path) -> list[str]:
     fleet = Fleet(folder)
     faults: list[str] = []
-    programs = {name_of(path): start_adapter(*fleet.caller.namespace.enter, path.absolute(),
-                                             **fleet.caller.variables) for path in adapters}
+    programs, fleet.writers = (
+        {name_of(path): start_adapter(*fleet.caller.namespace.enter, path.absolute(),
+                                      **fleet.caller.variables) for path in adapters}
+        for _ in range(2))
     try:
         for name, program in programs.items():
             wait_for(f"a first answer for {name}", lambda: isinstance(
