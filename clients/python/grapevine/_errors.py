@@ -29,6 +29,13 @@ class Unavailable(Error):
         self.was_sent = was_sent
 
 
+class UnknownOutcome(Unavailable):
+    """The daemon has answered with 504: it does not know whether the request had its effect."""
+
+    def __init__(self, message: str, was_sent: bool = True) -> None:
+        super().__init__(message, was_sent)
+
+
 class Closed(Error):
     """The application has closed the client, or this part of it."""
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from ._discovery import Endpoint, Settings
-from ._errors import Closed, Refused, Unavailable
+from ._errors import Closed, Refused, Unavailable, UnknownOutcome
 from ._fork import check_for_fork, private_socket
 from ._port_owner import check_port_owner
 from ._waiting import Deadline, Signal
@@ -139,6 +139,8 @@ class _Connection:
         problem = json.loads(content) if is_problem else {"detail": f"HTTP {response.status}"}
         texts = (problem.get(key, "") for key in ("detail", "cure", "field"))
         refused = Refused(response.status, *texts)
+        if response.status == 504:
+            raise UnknownOutcome(f"the outcome of {method} {path} is unknown: {refused}")
         if response.status == 429 and response.headers.get("Retry-After", "").isdigit():
             refused.retry_after = float(response.headers["Retry-After"])
         raise refused
@@ -187,6 +189,8 @@ class Http:
                     self.reset()
                 elif refused.status not in (429, 503) or _is_too_late(pause, deadline):
                     raise
+            except UnknownOutcome:
+                raise
             except Unavailable as failure:
                 self.reset()
                 if (failure.was_sent and method != "GET") or _is_too_late(pause, deadline):
@@ -205,7 +209,7 @@ class Http:
                 text = response.read().decode()
             is_json = "json" in response.headers.get("Content-Type", "")
             answer = json.loads(text) if is_json else text or None
-        except Refused:
+        except (Refused, UnknownOutcome):
             self._keep(connection, deadline)
             raise
         except _NETWORK_ERRORS as failure:

@@ -3,7 +3,7 @@
 import math
 import typing
 
-from ._errors import Error, Refused, Unavailable, log
+from ._errors import Error, Refused, Unavailable, UnknownOutcome, log
 from ._fork import check_for_fork
 from ._http import escape, pauses
 from ._session import GRACE_SECONDS, Part
@@ -81,6 +81,8 @@ class Registration(Part):
             answered_by = Deadline(deadline.left() + GRACE_SECONDS, deadline.cancellation)
             try:
                 return read_drain_result(http.request_once("POST", path, body, answered_by))
+            except UnknownOutcome:
+                raise
             except (Refused, Unavailable) as error:
                 if isinstance(error, Refused) and error.status != 503:
                     raise
