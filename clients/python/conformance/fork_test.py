@@ -6,6 +6,7 @@ import ctypes
 import logging
 import os
 import signal
+import tempfile
 import threading
 import time
 import traceback
@@ -134,6 +135,21 @@ class ForkTest(unittest.TestCase):
             lookup.wait()
             group.kill(0)
             self.in_child(work)
+
+    def test_a_child_takes_the_saved_list_if_its_parent_had_none(self) -> None:
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(mock.patch.dict(os.environ, GRAPEVINE_LISTS=folder))
+        with grapevine.testing.Group() as group:
+            group.client().register("saved", 1)
+            group.client().lookup("saved").wait()
+            group.kill(0)
+            os.chmod(folder, 0o755)
+            lookup = group.client().lookup("saved")
+            self.assertEqual(lookup.instances, [])
+            os.chmod(folder, 0o700)
+            self.in_child(lambda: self.assertEqual(len(lookup.instances), 1))
+            self.in_child(lambda: self.assertEqual(lookup.call(lambda each: each.port), 1))
+            self.in_child(lambda: self.assertTrue(group.client().lookup("saved").pick()))
 
     def test_parent_and_child_both_get_the_later_events(self) -> None:
         subscription = self.client.subscribe("news")

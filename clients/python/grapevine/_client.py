@@ -149,8 +149,9 @@ class Client:
     def lookup(self, name: str, tags: Sequence[str] = ()) -> Lookup:
         """Keeps a copy of the available instances with all these tags. Equal lookups share it."""
         lookup = Lookup(self._session, name, _texts(tags))
-        with lookup._opening() as is_open:
-            lookup._wait(is_open, self._http.deadline())
+        with lookup._opening(self._http.deadline()) as waits:
+            for wait in waits:
+                lookup._wait(*wait)
         return lookup
 
     def members(self) -> list[Member]:

@@ -1,4 +1,4 @@
-"""Finds the daemon and the token."""
+"""Finds the daemon, the token and the folder of the saved lists."""
 
 import json
 import os
@@ -28,13 +28,17 @@ class Settings:
         self.url, self.state, self.ca = value("url"), value("state"), value("ca")
         self.overlay, self.token_file = value("overlay"), value("token_file")
         self.token = "" if given["token_file"] and not given["token"] else value("token")
+        self.lists = _lists_folder()
         if self.url and not re.match(r"(https?://|unix:).", self.url):
             raise ValueError(
                 f"'{self.url}' is no URL of a daemon; write http://HOST:PORT or unix:PATH"
             )
 
+    def configured_token(self) -> str:
+        return self.token or (self.token_file and _read_token(Path(self.token_file)))
+
     def find(self) -> Endpoint:
-        token = self.token or (self.token_file and _read_token(Path(self.token_file)))
+        token = self.configured_token()
         user = _daemon_user(Path(self.token_file)) if token and not self.token else None
         if self.url:
             return Endpoint(self.url.rstrip("/"), token, user)
@@ -59,6 +63,12 @@ class Settings:
             f"no readable run.json in {' or '.join(folders)}; "
             "start 'grapevine agent', or set GRAPEVINE_URL"
         )
+
+
+def _lists_folder() -> Path | None:
+    if given := os.environ.get("GRAPEVINE_LISTS"):
+        return None if given == "off" else Path(given).absolute()
+    return Path(f"/dev/shm/grapevine-lists-{os.geteuid()}") if os.path.isdir("/dev/shm") else None
 
 
 def _daemon_user(token_file: Path) -> int | None:

@@ -151,7 +151,7 @@ class Http:
         self.timeout = timeout
         self.is_closed = False
         self._closing = Signal(threading.RLock())
-        self._settings = settings
+        self.settings = settings
         self._overlay = settings.overlay
         self._endpoint: Endpoint | None = None
         self._idle: list[_Connection] = []
@@ -246,13 +246,13 @@ class Http:
         if not deadline.left():
             raise Unavailable("the time was over before the request could be sent")
         with self._lock:
-            endpoint = self._endpoint = self._endpoint or self._settings.find()
+            endpoint = self._endpoint = self._endpoint or self.settings.find()
             while self._idle:
                 connection = self._idle.pop()
                 if connection.is_usable():
                     return connection
                 connection.http.close()
-        return _Connection(endpoint, self._settings.ca, deadline)
+        return _Connection(endpoint, self.settings.ca, deadline)
 
     def _keep(self, connection: _Connection, deadline: Deadline) -> None:
         if deadline.cancellation.is_set:  # Another thread may be about to cut it.

@@ -2,20 +2,25 @@
 
 import contextlib
 import math
+import threading
 import time
 import typing
 from collections.abc import Callable, Iterator, Sequence
 from typing import Self
 
 from ._balancer import Attempts, Balancer, by_weight
-from ._errors import Closed, NoAnswer, NoInstance, NotSent, Unavailable, log
+from ._errors import Closed, NoAnswer, NoInstance, NotSent, Refused, Unavailable, log
 from ._fork import check_for_fork
-from ._session import Part, Session
+from ._saved_list import SavedList
+from ._session import Part, Session, is_denial
 from ._values import Instance, Json, T, read
 from ._waiting import Deadline, Signal
 
 _MASK = (1 << 64) - 1
 _OWN_LIST_SECONDS_MAX = 2  # After that, the child of a fork uses the list of its parent.
+_FIRST_LIST_SECONDS_MAX = 1  # After that, a lookup uses the saved list.
+
+_Wait = tuple[Callable[[], object], Deadline]
 
 
 class SharedList(Part):
@@ -32,7 +37,10 @@ class SharedList(Part):
         self.version = 0
         self.balancer = Balancer()
         self.available: dict[str, Instance] = {}  # Also those that this host avoids.
+        self.saved = SavedList(session.http.settings, name, tags)
         self._chosen: dict[str, Instance] = {}
+        self._as_sent: dict[str, Json] = {}  # With the fields that `Instance` does not have.
+        self._has_fallback_begun = self._has_fallback_ended = False
         self._listed_in = ""  # The id of the session that has brought the list.
         self._warned_at: tuple[int, float] | None = None
         self._own_list_deadline: Deadline | None = None
@@ -60,7 +68,43 @@ class SharedList(Part):
         return self._own_list_deadline.left()
 
     def has_own_list_or_no_daemon(self) -> bool:
-        return bool(self.is_current() or self._error or self._session.failure)
+        has_no_daemon = self._session.failure and not self.awaits_fallback()
+        return bool(self.is_current() or self._error or has_no_daemon)
+
+    def awaits_fallback(self) -> bool:
+        """Callers report a failure of the stream only after the saved list was read or deleted."""
+        if self.version or self._has_fallback_ended:
+            return False
+        return self._session.failure is None or self._is_fallback_due()
+
+    def _is_fallback_due(self) -> bool:
+        failure = self._session.failure
+        return is_denial(failure) if isinstance(failure, Refused) else failure is not None
+
+    def _signal(self) -> Signal:
+        signal = super()._signal()
+        with signal.lock:
+            if not (self.version or self._has_fallback_begun):
+                threading.Thread(target=self._fall_back, name="grapevine list", daemon=True).start()
+                self._has_fallback_begun = True
+        return signal
+
+    def _fall_back(self) -> None:
+        """Takes the saved list if the daemon sends none. It has a thread, as callers may leave."""
+        session, seconds = self._session, float(_FIRST_LIST_SECONDS_MAX)
+        if not (session.id or session.failure):
+            seconds = session.first_attempt_seconds(seconds)
+        self._changed.wait(
+            lambda: self.version or self._error or self._is_fallback_due(), Deadline(seconds)
+        )
+        if is_denial(session.failure):
+            self._refused()  # The session may have failed before it had this part.
+        found = [] if self.version or self._error else self.saved.load()
+        with session.lock:
+            if found and not self.version:
+                self._update({"is_whole": True, "removed": [], "changed": found})
+            self._has_fallback_ended = True
+            self._changed.notify()
 
     def _is_followed(self) -> bool:
         return bool(self._listed_in) and self._listed_in == self._session.id and not self._error
@@ -68,24 +112,42 @@ class SharedList(Part):
     def _reset_after_fork(self) -> None:
         super()._reset_after_fork()
         self._own_list_deadline = None
+        self._has_fallback_begun = self._has_fallback_ended = False
+        self.saved.reset_after_fork()
         self.balancer.update(self._chosen)  # The fork may have interrupted an update.
 
-    def _take(self, item: Json) -> None:
+    def _refused(self) -> None:
+        self.saved.save([])
+
+    def _deliver(self, item: Json) -> None:
         if item["type"] != "instances":
             return
+        if item["is_whole"]:
+            self._as_sent.clear()
+        for key in item["removed"]:
+            self._as_sent.pop(key, None)
+        self._as_sent.update((_key_of(data), data) for data in item["changed"])
+        # The file comes first, because a program may end right after its first call.
+        self.saved.save(list(self._as_sent.values()))
+        super()._deliver(item)
+
+    def _take(self, item: Json) -> None:
+        self._update(item)
+        self._listed_in = self._session.id
+
+    def _update(self, item: Json) -> None:
         chosen = {} if item["is_whole"] else dict(self._chosen)
         available = {} if item["is_whole"] else dict(self.available)
         for key in item["removed"]:
             chosen.pop(key, None)
             available.pop(key, None)
         for data in item["changed"]:
-            key = f"{data['host_id']}/{data['id']}"
+            key = _key_of(data)
             chosen[key] = available[key] = read(Instance, data)
             if data.get("is_avoided"):
                 del chosen[key]
         self.available, self._chosen = available, dict(sorted(chosen.items()))
         self.balancer.update(self._chosen)
-        self._listed_in = self._session.id
         self.version += 1
         self._is_inherited = False
 
@@ -197,11 +259,20 @@ class Lookup:
                 yield self.instances
 
     @contextlib.contextmanager
-    def _opening(self) -> Iterator[Callable[[], object]]:
-        """Gives the condition for which a new lookup waits, and closes it if that fails."""
+    def _opening(self, deadline: Deadline) -> Iterator[list[_Wait]]:
+        """Gives the waits of a new lookup, for the stream and for a list. A failure closes it."""
+        session, shared = self._session, self._list
+        opened_by = deadline.at_most(session.first_attempt_seconds())
+
+        def expects_no_list() -> bool:
+            return not shared.awaits_fallback() and session.check_access() and not session.id
+
         try:
-            with self._session.reporting_to_caller(self._list):
-                yield lambda: self._list.version or self._session.is_away()
+            with session.reporting_to_caller(shared):
+                yield [
+                    (lambda: shared.version or session.id or session.failure, opened_by),
+                    (lambda: shared.version or expects_no_list(), deadline),
+                ]
         except BaseException:
             self.close()
             raise
@@ -230,6 +301,8 @@ class Lookup:
             deadline = Deadline(shared.own_list_seconds())
             shared._signal().wait(shared.has_own_list_or_no_daemon, deadline)
         shared.warn_if_stale()
+        if (now := time.monotonic()) >= shared.saved.refresh_at and shared.version:
+            shared.saved.refresh(now)
         return shared
 
     # The steps of a call, which asyncio shares.
@@ -238,18 +311,26 @@ class Lookup:
         check_for_fork()
         return Deadline(self._session.http.timeout if timeout is None else timeout)
 
-    def _list_wait(self, deadline: Deadline) -> tuple[Callable[[], object], Deadline]:
+    def _list_wait(self, deadline: Deadline) -> _Wait:
         shared = self._list
         if shared.version:
             return shared.has_own_list_or_no_daemon, deadline.at_most(shared.own_list_seconds())
-        return lambda: shared.version or not self._session.check_access(), deadline
+
+        def has_list() -> bool:
+            if not (shared.version or shared.awaits_fallback()):
+                self._session.check_access()
+            return shared.version > 0
+
+        return has_list, deadline
 
     def _begin(self, is_idempotent: bool) -> Attempts:
         self._check_open()
         shared = self._list
         if is_stale := shared.is_stale():  # Before the pick, as a list may arrive between the two.
             shared.warn_if_stale()
-        if first := shared.balancer.pick(time.monotonic()):
+        if (now := time.monotonic()) >= shared.saved.refresh_at and shared.version:
+            shared.saved.refresh(now)
+        if first := shared.balancer.pick(now):
             return Attempts(shared.balancer, first, is_idempotent)
         if is_stale:
             trouble = self._session.trouble()
@@ -266,6 +347,10 @@ class Lookup:
     def _advance(self, attempts: Attempts, error: NotSent | NoAnswer, deadline: Deadline) -> bool:
         with self._session.lock:
             return attempts.advance(error, time.monotonic(), deadline.left() > 0)
+
+
+def _key_of(data: Json) -> str:
+    return f"{data['host_id']}/{data['id']}"
 
 
 def _distance(instance: Instance) -> float:

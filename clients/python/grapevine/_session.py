@@ -11,6 +11,7 @@ import functools
 import http.client
 import itertools
 import json
+import math
 import os
 import threading
 import time
@@ -28,6 +29,10 @@ from ._waiting import Cancellation, Deadline, Signal
 GRACE_SECONDS = 2  # A daemon that works answers within this time.
 _SILENCE_SECONDS_MAX = 45  # Three heartbeats of the oldest daemons.
 _LINE_BYTES_MAX = 64 << 20
+
+
+def is_denial(failure: Exception | None) -> bool:
+    return isinstance(failure, Refused) and failure.status in (401, 403)
 
 
 class Part:
@@ -72,6 +77,9 @@ class Part:
 
     def _accepted(self, answer: Json) -> None:
         """The daemon has taken the body."""
+
+    def _refused(self) -> None:
+        """The daemon has refused the body, or the token. No caller knows it yet."""
 
     def _deliver(self, item: Json) -> None:
         with self._session.lock:
@@ -128,6 +136,7 @@ class Session:
         self.changed = Signal(self.lock)
         self.id = ""  # Empty while there is no stream.
         self.fresh_until = 0.0
+        self._first_attempt_at = math.inf
         self.being_put: Part | None = None
         self.failure: Exception | None = None  # Why there is no stream.
         self._stream = Cancellation()  # Ends the stream, and the request about a part.
@@ -151,11 +160,16 @@ class Session:
         """Starts the thread if this process has none, and does not wait for the daemon."""
         check_for_fork()
         if self._started.acquire(blocking=False):
+            self._first_attempt_at = time.monotonic()
             try:
                 threading.Thread(target=self._run, name="grapevine", daemon=True).start()
             except RuntimeError:
                 self._started.release()
                 raise
+
+    def first_attempt_seconds(self, age_max: float = GRACE_SECONDS) -> float:
+        """The time until the first attempt to open the stream has this age."""
+        return min(age_max, max(0, self._first_attempt_at + age_max - time.monotonic()))
 
     def is_away(self) -> bool:
         """False until the first attempt has ended."""
@@ -209,7 +223,8 @@ class Session:
         try:
             with self.reporting_to_caller(part), self.lock:
                 self.insert(part)
-                self.changed.wait(lambda: self.is_away() or self.id, deadline)
+                opened_by = deadline.at_most(self.first_attempt_seconds())
+                self.changed.wait(lambda: self.is_away() or self.id, opened_by)
                 is_put = self._flush(deadline) and self.id
                 self.has_waiting_parts |= not is_put
         except BaseException:
@@ -312,6 +327,9 @@ class Session:
             log.warning("grapevine: the daemon does not answer; the change takes effect later")
 
     def _drop(self, stream: Cancellation, failure: Exception) -> None:
+        if is_denial(failure):
+            for part in self._parts.copy().values():
+                part._refused()
         with self.lock:
             if stream.is_set:
                 return
@@ -419,6 +437,7 @@ class Session:
         except Refused as refused:
             if refused.status >= 500 or refused.status in (401, 404, 429):
                 raise
+            part._refused()
             with self.lock:
                 self._parts.pop(part._name, None)
                 if not part._error:

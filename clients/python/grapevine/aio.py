@@ -273,8 +273,9 @@ class Client:
     async def lookup(self, name: str, tags: Sequence[str] = ()) -> Lookup:
         """Keeps a copy of the available instances with all these tags. Equal lookups share it."""
         inner = _lookup.Lookup(self._inner._session, name, _client._texts(tags))
-        with inner._opening() as is_open:
-            await _wait(inner, is_open, Deadline(self._inner._http.timeout))
+        with inner._opening(Deadline(self._inner._http.timeout)) as waits:
+            for wait in waits:
+                await _wait(inner, *wait)
         return Lookup(inner)
 
     async def serve(self, name: str, answer: Callable[[Query], Awaitable[str | bytes]]) -> Handler:
