@@ -4,9 +4,11 @@ import asyncio
 import contextlib
 import faulthandler
 import http.server
+import json
 import logging
 import os
 import signal
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -14,6 +16,7 @@ import threading
 import time
 import unittest
 from collections.abc import Awaitable, Callable, Iterator
+from pathlib import Path
 from typing import Any
 from unittest import mock
 
@@ -26,6 +29,7 @@ import httpx
 import requests
 from grapevine._balancer import Attempts, Balancer, key_of
 from grapevine._values import read
+from grapevine.adapters._rules import without_port
 
 SUITE_SECONDS_MAX = 240
 NEVER_SECONDS = 600
@@ -159,9 +163,121 @@ class DeadlineTest(DaemonTest):
         self.assertEqual(sum("stale" in line for line in logged.output), 1)
 
 
+class SavedListTest(DaemonTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()), "lists")
+        self.enterContext(mock.patch.dict(os.environ, GRAPEVINE_LISTS=str(self.folder)))
+        self.client.register("web", 1)
+
+    def files(self) -> list[Path]:
+        return list(self.folder.glob("*.json"))
+
+    def save(self) -> Path:
+        with self.group.client() as client:
+            client.lookup("web").wait()
+        (path,) = self.files()
+        return path
+
+    def ports_of_new_client(self) -> list[int]:
+        with self.group.client() as client:
+            return [each.port for each in client.lookup("web").instances]
+
+    def test_a_damaged_file_is_ignored_and_logged_once(self) -> None:
+        whole = (path := self.save()).read_bytes()
+        self.assertEqual(path.stat().st_mode & 0o777, 0o600)
+        self.group.kill(0)
+        damaged = [b"", whole[:-1], b"\xff", b"[]", b"[" * 100_000, b'{"instances": [{}, 1]}']
+        damaged += [whole.replace(b'"weight": 1', b'"weight": ' + each) for each in (b"0", b'"1"')]
+        with self.assertLogs("grapevine") as logged:
+            for content in damaged:
+                path.write_bytes(content)
+                self.assertEqual(self.ports_of_new_client(), [])
+        self.assertEqual(sum("saved lists" in line for line in logged.output), 1)
+        path.write_bytes(whole)
+        self.assertEqual(self.ports_of_new_client(), [1])
+
+    def test_a_file_has_at_most_16_mib(self) -> None:
+        whole = (path := self.save()).read_bytes()
+        self.group.kill(0)
+        for size, ports in ((16 << 20, [1]), ((16 << 20) + 1, [])):
+            path.write_bytes(whole.ljust(size))
+            self.assertEqual(self.ports_of_new_client(), ports)
+
+    def test_off_neither_writes_nor_reads(self) -> None:
+        self.enterContext(contextlib.chdir(self.folder.parent))
+        self.save()
+        os.environ["GRAPEVINE_LISTS"] = "off"
+        with mock.patch("os.replace") as rename:
+            self.assertEqual(self.ports_of_new_client(), [1])
+        rename.assert_not_called()
+        self.group.kill(0)
+        self.folder.rename("off")
+        self.assertEqual(self.ports_of_new_client(), [])
+
+    def test_a_link_to_a_folder_is_not_used(self) -> None:
+        self.save()
+        self.group.kill(0)
+        self.folder.symlink_to(self.folder.rename(self.folder.with_name("moved")))
+        self.assertEqual(self.ports_of_new_client(), [])
+
+    def test_a_refusal_deletes_the_file(self) -> None:
+        cases = (("open_session", 401), ("open_session", 403), ("request_once", 403))
+        for refusing, status in cases:
+            refusal = grapevine.Refused(status, "no")
+            with grapevine.Client("test", state=self.group.states[0]) as named:
+                named.lookup("web").wait()
+            with grapevine.Client("test", state=self.group.states[0]) as client:
+                self.assertEqual(len(self.files()), 1)
+                with mock.patch.object(client._http, refusing, side_effect=refusal):
+                    self.assertRaises(grapevine.Refused, client.lookup, "web")
+                self.assertEqual(self.files(), [])
+
+    def test_a_use_does_not_restore_the_file_of_a_revoked_token(self) -> None:
+        made = self.client.request("POST", "/v1/tokens", {"scopes": ["read"]})
+        address = json.loads((self.group.states[0] / "run.json").read_bytes())["http"]
+        with grapevine.Client(url=f"http://{address}", token=made["token"]) as client:
+            (web := client.lookup("web")).wait()
+            self.assertEqual(len(self.files()), 1)
+            self.client.request("DELETE", f"/v1/tokens/{made['id']}")
+            self.client.register("web", 2)  # The daemon checks the token before the next item.
+            eventually(lambda: not self.files())
+            web._list.saved.refresh_at = 0
+            web.pick()
+            self.assertEqual(self.files(), [])
+
+    def test_a_use_refreshes_the_file_once_a_minute(self) -> None:
+        (web := self.group.client().lookup("web")).wait()
+        (path,) = self.files()
+        os.utime(path, (0, 0))
+        web.call(id)
+        self.assertEqual(path.stat().st_mtime, 0)
+        web._list.saved.refresh_at -= 60
+        web.call(id)
+        self.assertGreater(path.stat().st_mtime, 0)
+        path.unlink()
+        web._list.saved.refresh_at -= 60
+        web.pick()
+        self.assertEqual(self.files(), [path])
+
+    def test_the_first_write_deletes_only_expired_lists(self) -> None:
+        self.folder.mkdir(0o700)
+        ages = {"a" * 64 + ".json": 3601, "b" * 64 + ".json": 3000, "notes.json": 3601}
+        for name, age in ages.items():
+            (self.folder / name).touch()
+            os.utime(self.folder / name, (time.time() - age,) * 2)
+        self.group.client().lookup("web").wait()
+        self.assertEqual([(self.folder / name).exists() for name in ages], [False, True, True])
+
+
 class Server(http.server.ThreadingHTTPServer):
     faults: list[str]
     seen: list[tuple[str, str | None]]
+    accept_delay_seconds = 0.0
+
+    def get_request(self) -> Any:
+        time.sleep(self.accept_delay_seconds)  # The kernel has completed TCP's handshake.
+        return super().get_request()
 
 
 class Greeter(http.server.BaseHTTPRequestHandler):
@@ -169,6 +285,9 @@ class Greeter(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         self.server.seen.append((self.headers["Host"], self.headers["Cookie"]))
+        if self.headers["Transfer-Encoding"]:
+            while self.rfile.readline() not in (b"\r\n", b""):  # The last line of the body.
+                pass
         fault = self.server.faults.pop() if self.server.faults else ""
         self.close_connection = fault in ("hang up", "cut")
         if fault == "hang up":
@@ -242,17 +361,47 @@ class AdapterTest(DaemonTest):
                 self.assertEqual(server.seen, [("web", None), ("web", "k=v")])
                 self.assertEqual(len(proxy.seen), 1)
 
-    def test_a_certificate_must_have_the_name_also_on_a_kept_connection(self) -> None:
+    def certify_web(self) -> tuple[ssl.SSLContext, str]:
         folder = self.enterContext(tempfile.TemporaryDirectory())
         command = "openssl req -x509 -newkey ed25519 -nodes -keyout key -out pem -subj /CN=web"
         command += " -addext subjectAltName=DNS:web"
         subprocess.run(command.split(), cwd=folder, capture_output=True, check=True)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(f"{folder}/pem", f"{folder}/key")
+        return tls, f"{folder}/pem"
+
+    def test_a_handshake_of_tls_may_take_longer_than_two_seconds(self) -> None:
+        tls, ca = self.certify_web()
+        self.serve("web", tls=tls).accept_delay_seconds = 2.3
+        for send in self.senders(ca):
+            self.assertEqual(send("GET", "https://web:443/").text, "hello")
+
+    def test_a_body_from_a_stream_goes_to_an_instance_that_accepts_it(self) -> None:
+        refusing = self.enterContext(socket.socket())
+        refusing.bind(("127.0.0.1", 0))
+        port = refusing.getsockname()[1]
+        self.client.register("web", port, address="127.0.0.1", weight=65535)
+        self.serve("web")
+        (web := self.client.lookup("web")).wait(2)
+        for send in self.senders():
+            for instance in web.instances:
+                web._list.balancer.succeeded(instance)
+            self.assertEqual(send("POST", "http://web/", body=iter([b"x"])).text, "hello")
+
+    def test_only_the_port_of_the_instance_is_removed_from_a_location(self) -> None:
+        for url in ("http://web{}", "HTTPS://WEB{}/a:81", "//me:81@web{}?a"):
+            self.assertEqual(without_port(url.format(":81"), "web", 81), url.format(""))
+        for url in ("http://web:810/", "http://db:81/", "/to?http://web:81/", "http://web:81@db/"):
+            self.assertEqual(without_port(url, "web", 81), url)
+
+    def test_a_certificate_must_have_the_name_also_on_a_kept_connection(self) -> None:
+        tls, ca = self.certify_web()
         self.serve("web", "other", tls=tls)
-        for send in self.senders(f"{folder}/pem"):
+        for send in self.senders(ca):
             self.assertEqual(send("GET", "https://web/").text, "hello")
-            self.assertRaisesRegex(self.ERRORS, "mismatch", send, "GET", "https://other/")
+            self.assertRaisesRegex(
+                self.ERRORS, "mismatch|doesn't match", send, "GET", "https://other/"
+            )
 
     def test_the_129th_name_displaces_the_oldest(self) -> None:
         with grapevine.adapters.httpx.Client(self.client, verify=False, timeout=None) as client:

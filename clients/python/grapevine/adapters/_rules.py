@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import errno
+import re
 import socket
 
 from .._balancer import HungUp
@@ -13,6 +14,7 @@ from .._values import T
 
 NAMES_MAX = 128
 IDEMPOTENT_METHODS = frozenset(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"])
+DEFAULT_PORTS = {"http": 80, "https": 443}
 SMALL_BODY_BYTES_MAX = 32 << 10  # Half of the first receive window of Linux.
 _CONNECT_SECONDS_MAX = 2
 _CAUSES_MAX = 8  # Nothing special in this value.
@@ -45,6 +47,15 @@ def copy(given: T) -> T:
 
 def is_service(authority: str) -> bool:
     return "." not in authority and ":" not in authority and authority not in ("", "localhost")
+
+
+def without_port(location: str, name: str, port: int) -> str:
+    """nginx builds a redirect from the name and its own port, and that URL would go to DNS."""
+    pattern = r"((?:https?:)?//(?:[^/?#]*@)?([^/?#:]+)):([0-9]+)([/?#].*)?"
+    found = re.fullmatch(pattern, location, re.IGNORECASE)
+    if found and (found[2].lower(), found[3]) == (name, str(port)):
+        return found[1] + (found[4] or "")
+    return location
 
 
 def connect_seconds(given: float | None) -> float:

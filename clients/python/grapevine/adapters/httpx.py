@@ -1,4 +1,4 @@
-"""Clients of httpx for which a host without dot and port is a service: http://web/orders.
+"""Clients of httpx for which a host without a dot is a service: http://web/orders.
 
 They are subclasses, because httpx ignores `verify`, `limits` and the proxies of the environment
 when it is given a transport.
@@ -9,18 +9,21 @@ import threading
 from collections.abc import Callable
 from typing import Any, Generic, NoReturn, TypeVar
 
+import httpcore
 import httpx
 
 from .. import _client, aio
 from .._errors import Error, NoAnswer, NotSent
 from .._values import Instance
-from . import _rules
+from . import _httpcore, _rules
 
 __all__ = ["AsyncClient", "Client"]
 
 _Transport = TypeVar("_Transport")
 _IS_STREAMED = "grapevine.is_streamed"  # An extension, so that redirects inherit it.
 _ORIGINS_MAX = 1024  # Nothing special in this value.
+# httpcore before 1.0.3 ignores the extension `target`, and would send each request to "/".
+_HAS_TARGET = httpcore.Request("GET", "http://a/", extensions={"target": b"/b"}).url.target == b"/b"
 
 
 @functools.lru_cache(_ORIGINS_MAX)
@@ -43,19 +46,27 @@ class _Call:
         self._timeouts = timeouts = request.extensions.get("timeout", {})
         self.seconds = _rules.call_seconds(timeouts.get("connect"), timeouts.get("read"))
 
-    def request_for(self, instance: Instance, needs_whole_url: bool) -> httpx.Request:
+    def request_for(self, instance: Instance, is_users_transport: bool) -> httpx.Request:
         given = self.request
-        url, path = _origin(given.url.scheme, instance.address, instance.port), given.url.raw_path
-        connect = _rules.connect_seconds(self._timeouts.get("connect"))
-        # With `target`, no URL has to be parsed for each request.
-        extensions: dict[str, Any] = {"sni_hostname": self.name, "target": path, **given.extensions}
-        extensions["timeout"] = {**self._timeouts, "connect": connect}
         request = _rules.copy(given)
-        request.url = url.copy_with(raw_path=path) if needs_whole_url else url
-        request.extensions = extensions
+        if _HAS_TARGET and not is_users_transport:
+            # With `target`, no URL has to be parsed for each request.
+            request.url = _origin(given.url.scheme, instance.address, instance.port)
+            request.extensions = {"target": given.url.raw_path, **given.extensions}
+            return request
+        request.url = given.url.copy_with(host=instance.address, port=instance.port or None)
+        if is_users_transport:
+            connect = _rules.connect_seconds(self._timeouts.get("connect"))
+            timeouts = {**self._timeouts, "connect": connect}
+            request.extensions = {**given.extensions, "timeout": timeouts}
         return request
 
-    def judge_answer(self, response: httpx.Response) -> httpx.Response:
+    def judge_answer(self, response: httpx.Response, instance: Instance) -> httpx.Response:
+        if response.status_code == 200:  # It has no Location, and the search for one takes time.
+            return response
+        if location := response.headers.get("Location"):
+            if (shorter := _rules.without_port(location, self.name, instance.port)) != location:
+                response.headers["Location"] = shorter
         if response.status_code == 503:
             self.busy_answer = response
             raise NoAnswer
@@ -112,7 +123,8 @@ class _Services(Generic[_Transport]):
             if key in self._pools:
                 pool = self._pools.pop(key)
             else:
-                pool = self._make(socket_options=_rules.socket_options(call.has_small_body))
+                pool = self._make()
+                _httpcore.adapt(pool, verified_name, _rules.socket_options(call.has_small_body))
             self._pools[key] = pool
             if len(self._pools) > _rules.NAMES_MAX:
                 # Answers may still be read from it. The garbage collector closes its sockets.
@@ -147,7 +159,7 @@ class _BlockingServices(_Services[httpx.BaseTransport], httpx.BaseTransport):
                     body.close()
         except httpx.TransportError as error:
             call.judge_error(error)
-        return call.judge_answer(response)
+        return call.judge_answer(response, target)
 
     def close(self) -> None:
         self._close_lookups()
@@ -182,7 +194,7 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
                     await body.aclose()
         except httpx.TransportError as error:
             call.judge_error(error)
-        return call.judge_answer(response)
+        return call.judge_answer(response, target)
 
     async def aclose(self) -> None:
         self._close_lookups()
@@ -191,7 +203,8 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
 
 
 def _is_service(url: httpx.URL) -> bool:
-    return url.port is None and url.scheme in ("http", "https") and _rules.is_service(url.host)
+    default = _rules.DEFAULT_PORTS.get(url.scheme)
+    return default is not None and url.port in (None, default) and _rules.is_service(url.host)
 
 
 def _with_mount(options: dict[str, Any], services: object) -> dict[str, Any]:

@@ -1,10 +1,11 @@
-"""Makes a session of requests take a host without dot and port for a service: http://web/orders.
+"""Makes a session of requests take a host without a dot for a service: http://web/orders.
 
 A request keeps its URL, so cookies and redirects belong to the service. Only its connection leads
 to an instance.
 """
 
 import contextvars
+import socket
 import urllib.parse
 from dataclasses import dataclass
 from typing import Any, TypeVar
@@ -14,6 +15,7 @@ import urllib3
 from requests.adapters import BaseAdapter, HTTPAdapter
 from requests.exceptions import ChunkedEncodingError
 from urllib3.connection import HTTPConnection, HTTPSConnection
+from urllib3.exceptions import ConnectTimeoutError
 
 from .._client import Client
 from .._errors import Error, NoAnswer, NotSent
@@ -24,6 +26,8 @@ __all__ = ["mount"]
 
 _Session = TypeVar("_Session", bound=requests.Session)
 _POOLS_MAX = 256  # Each instance needs one. Beyond that, the oldest connections are closed.
+# requests 2.28 passes on the last one unchanged if the body is a stream.
+_FAILURES = (requests.ConnectionError, requests.Timeout, ChunkedEncodingError, ConnectTimeoutError)
 
 
 def mount(session: _Session, client: Client | None = None) -> _Session:
@@ -51,17 +55,24 @@ _attempt: contextvars.ContextVar[_Attempt] = contextvars.ContextVar("attempt")
 
 class _Connection(HTTPConnection):
     def connect(self) -> None:
-        # urllib3 uses the same timeout for sending the body, where it must stay as it was given.
-        given: Any = self.timeout
-        self.timeout = _rules.connect_seconds(given)
         try:
             super().connect()
         except Exception:
             _attempt.get().has_failed_to_connect = True
             raise
+
+    def _new_conn(self) -> socket.socket:
+        # urllib3 uses the same timeout for TLS and the body, where it must stay as it was given.
+        given: Any = self.timeout
+        is_set = given is None or isinstance(given, (int, float))  # Otherwise it is a sentinel.
+        seconds = given if is_set else socket.getdefaulttimeout()
+        self.timeout = _rules.connect_seconds(seconds)
+        try:
+            made = super()._new_conn()
         finally:
             self.timeout = given
-        self.sock.settimeout(given)
+        made.settimeout(seconds)
+        return made
 
 
 class _TlsConnection(_Connection, HTTPSConnection):
@@ -100,7 +111,9 @@ class _Adapter(BaseAdapter):
     def send(
         self, request: requests.PreparedRequest, *others: Any, **options: Any
     ) -> requests.Response:
-        name = urllib.parse.urlsplit(request.url or "").netloc.rpartition("@")[2].lower()
+        url = urllib.parse.urlsplit(request.url or "")
+        authority = url.netloc.rpartition("@")[2].lower()
+        name = authority.removesuffix(f":{_rules.DEFAULT_PORTS.get(url.scheme)}")
         if not _rules.is_service(name):
             return self._given.send(request, *others, **options)
         options.update(zip(("stream", "timeout", "verify", "cert"), others), proxies=None)
@@ -136,7 +149,7 @@ class _Call:
     def __init__(
         self, via: HTTPAdapter, given: requests.PreparedRequest, name: str, options: dict[str, Any]
     ) -> None:
-        self._adapter, self._options = via, options
+        self._adapter, self._name, self._options = via, name, options
         self._request = _rules.copy(given)
         self._request.headers = given.headers.copy()
         self._request.headers.setdefault("Host", name)
@@ -154,9 +167,10 @@ class _Call:
         token = _attempt.set(attempt := _Attempt(instance, self._has_small_body))
         try:
             answer = self._adapter.send(self._request, **self._options)
+            answer.raw.enforce_content_length = True  # urllib3 1.26 accepts a body that was cut.
             if not self._options.get("stream"):
                 answer.content  # An instance can also fail after the head of its answer.
-        except (requests.ConnectionError, requests.Timeout, ChunkedEncodingError) as error:
+        except _FAILURES as error:
             if attempt.has_failed_to_connect:
                 raise NotSent from error
             if failure := _rules.broken(error, isinstance(error, requests.Timeout)):
@@ -164,6 +178,10 @@ class _Call:
             raise
         finally:
             _attempt.reset(token)
+        if answer.status_code == 200:  # It has no Location, and the search for one takes time.
+            return answer
+        if location := answer.headers.get("Location"):
+            answer.headers["Location"] = _rules.without_port(location, self._name, instance.port)
         if answer.status_code == 503:
             self.busy_answer = answer
             raise NoAnswer
