@@ -39,10 +39,11 @@ class Driver:
         body: str | None = None,
         headers: dict[str, str] | None = None,
         timeout_ms: int = 30_000,
+        is_plain: bool = False,
     ) -> Any:
         options: dict[str, Any] = {"headers": headers, "timeout": timeout_ms / 1000}
         options["data" if KIND == "requests" else "content"] = body and body.encode()
-        request = functools.partial(http_client(False).request, method, url, **options)
+        request = functools.partial(http_client(is_plain).request, method, url, **options)
         try:
             answer = await (request() if IS_ASYNC else asyncio.wrap_future(THREADS.submit(request)))
         except Exception as error:

@@ -2,13 +2,73 @@
 # For clients/conformance/tool.sh.
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore
 
-tool() {
-    local wanted=$LIBRARY/conformance/requirements.txt
-    if ! cmp -s "$wanted" "$TOOLS/requirements.txt"; then
-        python3 -m pip install --quiet --no-deps --no-compile -U --target "$TOOLS" -r "$wanted"
-        cp "$wanted" "$TOOLS"
+# fetch FILE FOLDER: installs the packages of that list there, unless the folder has them.
+fetch() {
+    local wanted=$LIBRARY/conformance/$1
+    if ! cmp -s "$wanted" "$2/$1"; then
+        python3 -m pip install --quiet --no-deps --no-compile -U --target "$2" -r "$wanted"
+        cp "$wanted" "$2"
     fi
+}
+
+tool() {
+    fetch requirements.txt "$TOOLS"
     PYTHONPATH=$TOOLS python3 -m "$@"
+}
+
+# substitute OLD NEW: copies its input with that change, and fails if the input lacks OLD.
+substitute() {
+    local text
+    text=$(cat)
+    if [[ $text != *"$1"* ]]; then
+        echo "error: the block of the README no longer has: $1" >&2
+        return 1
+    fi
+    printf '%s\n' "${text/"$1"/"$2"}"
+}
+
+# The servers of the README, with another name and a handler that calls the service "stock".
+write_shops() {
+    local name=('register("web"' 'register(os.environ["SERVICE"]')
+    mkdir "$OUT/gunicorn_shop"
+    readme_block python 5 | substitute "${name[@]}" |
+        substitute 'import grapevine' 'import os, grapevine' >"$OUT/gunicorn_shop/gunicorn.conf.py"
+    readme_block python 4 | substitute 'def app(environ, start_response):' '
+import os, time, requests, grapevine.adapters.requests
+http = grapevine.adapters.requests.mount(requests.Session())
+
+def app(environ, start_response):
+    if environ["REQUEST_METHOD"] == "POST":
+        order = environ["wsgi.input"].read()
+        time.sleep(int(os.environ["DELAY_MS"]) / 1000)
+        answer = http.post("http://stock/", data=order, timeout=30)
+        start_response(f"{answer.status_code} {answer.reason}", [])
+        return [answer.content]' >"$OUT/gunicorn_shop/app.py"
+    readme_block python 1 | substitute "${name[@]}" | substitute '@app.get("/")' '
+import asyncio, grapevine.adapters.httpx
+http = grapevine.adapters.httpx.AsyncClient(timeout=30)
+
+@app.post("/")
+async def buy(request: fastapi.Request) -> fastapi.Response:
+    order = await request.body()
+    await asyncio.sleep(int(os.environ["DELAY_MS"]) / 1000)
+    answer = await http.post("http://stock/", content=order)
+    return fastapi.Response(answer.content, answer.status_code)
+
+@app.get("/")' >"$OUT/fastapi_shop.py"
+}
+
+# The oldest versions that pyproject.toml allows. The tests of the adapters' options run there too.
+install_oldest() {
+    fetch requirements-oldest.txt "$TOOLS/oldest"
+    local name python=(env "PYTHONPATH=$TOOLS/oldest" python3)
+    for name in httpx httpx-async requests; do
+        program "other-adapter-$name-oldest" "${python[@]}" "$OUT/wheel/adapter_driver.py" "$name"
+    done
+    mv "$OUT/own-test" "$OUT/own-test-newest"
+    program own-test-oldest "${python[@]}" "$OUT/wheel/library_test.py" --quiet AdapterTest
+    # shellcheck disable=SC2016
+    program own-test sh -c '"$0-newest" && "$0-oldest"' "$OUT/own-test"
 }
 
 task_missing() { absent pip3 git; }
@@ -46,8 +106,11 @@ task_install() {
     readme_block python 3 >"$OUT/caller_requests.py"
     # Gunicorn makes a control socket in XDG_RUNTIME_DIR, which the suite sets.
     local python=(env "PYTHONPATH=$OUT:$TOOLS" HOST=127.0.0.1 PORT=0 python3)
-    program server-python env -C "$OUT/gunicorn_app" "${python[@]}" -m gunicorn \
-        --preload --workers 2 --bind 127.0.0.1:0 app:app
+    local gunicorn=("${python[@]}" -m gunicorn --preload --workers 2 --bind 127.0.0.1:0 app:app)
+    write_shops
+    program shop-python env -C "$OUT/gunicorn_shop" "${gunicorn[@]}"
+    program shop-asyncio "${python[@]}" "$OUT/fastapi_shop.py"
+    program server-python env -C "$OUT/gunicorn_app" "${gunicorn[@]}"
     program server-asyncio "${python[@]}" "$OUT/fastapi_app.py"
     program caller-python "${python[@]}" "$OUT/caller_requests.py"
     program caller-asyncio "${python[@]}" "$OUT/caller_httpx.py"
@@ -62,4 +125,5 @@ task_install() {
     program readme-asyncio python3 "$OUT/hello_asyncio.py"
     program fork-test python3 "$OUT/wheel/fork_test.py" --quiet
     program chat python3 "$OUT/chat.py"
+    if [[ ${GRAPEVINE_CLIENTS:-} == all ]]; then install_oldest; fi
 }
