@@ -22,7 +22,8 @@ func New(options Options) (*Client, error) {
 		return nil, err
 	}
 	s := &session{http: http, stop: stop}
-	return &Client{http, s, &listRegistry{session: s, byKey: map[string]*list{}}}, nil
+	saved := &savedLists{folder: findSavedFolder(), options: &http.Options}
+	return &Client{http, s, &listRegistry{session: s, saved: saved, byKey: map[string]*list{}}}, nil
 }
 
 // Close deregisters its instances, and ends its subscriptions, lookups and handlers. If a panic

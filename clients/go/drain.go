@@ -133,7 +133,8 @@ func (r *Registration) confirm(
 			answer:    &result,
 			extraTime: left + answerWait,
 		})
-		if !errors.As(err, new(*UnavailableError)) && refusal(err).Status != 503 {
+		isUnanswered := errors.As(err, new(*UnavailableError)) && !isUnknownOutcome(err)
+		if !isUnanswered && refusal(err).Status != 503 {
 			return result, err
 		}
 		r.session.http.reset()

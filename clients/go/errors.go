@@ -33,6 +33,13 @@ type UnavailableError struct {
 func (e *UnavailableError) Error() string { return "no answer from the daemon: " + e.Err.Error() }
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
+// unknownOutcome is the cause of an UnavailableError for the status 504, which is never repeated.
+type unknownOutcome struct{ detail string }
+
+func (e unknownOutcome) Error() string { return e.detail }
+
+func isUnknownOutcome(err error) bool { return errors.As(err, new(unknownOutcome)) }
+
 // refusal returns the RefusedError in err, or one with status 0 for any other error.
 func refusal(err error) RefusedError {
 	var refused *RefusedError

@@ -6,14 +6,18 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
 )
 
+// It splits a URL into what precedes the host, the host, the port and the rest.
+var locationPattern = regexp.MustCompile(`^((?i:https?:)?//)([^/?#:]+):(\d+)([/?#].*)?$`)
+
 // exchange is one HTTP request to a service, with all its attempts.
 type exchange struct {
 	attempts
-	pool        *http.Transport
+	route       *route
 	request     *http.Request
 	header      http.Header
 	isBodyTaken atomic.Bool // The pool has the request's own body, and closes it.
@@ -21,7 +25,7 @@ type exchange struct {
 	// Most requests need one attempt, which so costs no further allocations.
 	firstTried   [1]*Instance
 	firstAttempt attempt
-	hasAttempted atomic.Bool
+	hasAttempted bool
 }
 
 // outcome has both a response and an error for the status 503.
@@ -37,7 +41,7 @@ func (o outcome) discard() {
 }
 
 func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
-	e := &exchange{pool: r.pool, request: request}
+	e := &exchange{route: r, request: request}
 	e.list, e.kind, e.tried = r.lookup.list, idempotencyOf(request), e.firstTried[:0]
 	defer func() {
 		if hasBody(request) && !e.isBodyTaken.Swap(true) {
@@ -69,11 +73,6 @@ func idempotencyOf(request *http.Request) Idempotency {
 	return NotIdempotent
 }
 
-// isWrite is true of idempotent requests that may be repeated, but must not overlap.
-func isWrite(request *http.Request) bool {
-	return request.Method == "PUT" || request.Method == "DELETE"
-}
-
 // headerForPool says what the pool may repeat. It sends a request to the same instance again if a
 // kept connection turns out to be closed: a GET always, others if the map has one of these keys.
 // That adds to our own repetitions, so we ask for it only if no other instance can be tried.
@@ -103,16 +102,7 @@ func (e *exchange) hasOneInstance() (hasOne bool) {
 
 func (e *exchange) tryFrom(ctx context.Context, instance *Instance) outcome {
 	for {
-		var last outcome
-		isFinal := false
-		if e.kind == Idempotent && !isWrite(e.request) {
-			last, isFinal = e.sendWithBackup(ctx, instance)
-		} else {
-			last = e.send(ctx, instance)
-		}
-		if isFinal {
-			return last
-		}
+		last := e.send(ctx, instance)
 		if instance = e.next(ctx, instance, last.err); instance == nil {
 			return last
 		}
@@ -125,17 +115,21 @@ type attempt struct {
 	url                                 url.URL
 	trace                               httptrace.ClientTrace
 	isValid, isConnected, hasBodyFailed atomic.Bool
+	watch                               watch
+	body                                releasingBody
 }
 
 // send makes one attempt, and records its result.
 func (e *exchange) send(ctx context.Context, instance *Instance) outcome {
 	a := &e.firstAttempt
-	if e.hasAttempted.Swap(true) {
+	if e.hasAttempted {
 		a = &attempt{}
 	}
+	e.hasAttempted = true
+	own, cancel := context.WithCancel(ctx)
 	a.trace.GetConn = func(string) { a.isValid.Store(true); a.isConnected.Store(false) }
 	a.trace.GotConn = func(httptrace.GotConnInfo) { a.isConnected.Store(true) }
-	request := e.request.WithContext(httptrace.WithClientTrace(ctx, &a.trace))
+	request := e.request.WithContext(httptrace.WithClientTrace(own, &a.trace))
 	if request.Host == "" {
 		request.Host = request.URL.Host
 	}
@@ -149,10 +143,12 @@ func (e *exchange) send(ctx context.Context, instance *Instance) outcome {
 	case e.isBodyTaken.Swap(true):
 		var err error
 		if request.Body, err = request.GetBody(); err != nil {
+			cancel()
 			return outcome{err: err}
 		}
 	}
-	response, err := e.pool.RoundTrip(request)
+	a.watch = watch{instance: instance, dial: e.route.dial, scheme: a.url.Scheme, cancel: cancel}
+	response, err := e.sendWatched(request, a)
 	if a.isConnected.Load() {
 		e.isBodyTaken.Store(true)
 	}
@@ -167,6 +163,51 @@ func (e *exchange) send(ctx context.Context, instance *Instance) outcome {
 	}
 	e.record(ctx, instance, err)
 	return outcome{response, err}
+}
+
+// sendWatched fails if the host is lost before the answer begins.
+func (e *exchange) sendWatched(request *http.Request, a *attempt) (*http.Response, error) {
+	e.list.beginWatch(&a.watch)
+	response, err := e.route.pool.RoundTrip(request)
+	if e.list.endWatch(&a.watch) {
+		outcome{response: response}.discard()
+		return nil, errHostLost
+	}
+	if err != nil {
+		a.watch.cancel()
+		return nil, err
+	}
+	if _, isUpgraded := response.Body.(io.Writer); isUpgraded {
+		a.watch.cancel() // The caller owns the connection now.
+	} else {
+		a.body = releasingBody{response.Body, a.watch.cancel}
+		response.Body = &a.body
+	}
+	e.removePort(response.Header["Location"], a.watch.instance)
+	return response, nil
+}
+
+// removePort repairs URLs that a server has built from the Host header and its own port. With that
+// port, the name would not be a service.
+func (e *exchange) removePort(locations []string, instance *Instance) {
+	for at, each := range locations {
+		parts := locationPattern.FindStringSubmatch(each)
+		if parts != nil && strings.EqualFold(parts[2], e.list.service) &&
+			parts[3] == portOf(instance.Port, e.request.URL.Scheme) {
+			locations[at] = parts[1] + parts[2] + parts[4]
+		}
+	}
+}
+
+// releasingBody ends the context of an attempt when its answer no longer needs it.
+type releasingBody struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (b *releasingBody) Close() error {
+	defer b.cancel()
+	return b.ReadCloser.Close()
 }
 
 // singleBody can be read only once. After a failure to connect it stays open for the next attempt.

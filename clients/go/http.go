@@ -77,7 +77,7 @@ func (r *requester) do(ctx context.Context, c call) error {
 		switch {
 		case errors.As(err, &unavailable) && ctx.Err() == nil:
 			r.reset()
-			if unavailable.WasSent && c.method != "GET" {
+			if unavailable.WasSent && c.method != "GET" || isUnknownOutcome(err) {
 				return err
 			}
 		case refused.Status == 401 && !hasNewToken:
@@ -165,6 +165,9 @@ func readRefusal(response *http.Response) error {
 	content, err := io.ReadAll(response.Body)
 	if err != nil || json.Unmarshal(content, refused) != nil {
 		refused.Detail = "HTTP " + response.Status
+	}
+	if response.StatusCode == http.StatusGatewayTimeout {
+		return &UnavailableError{unknownOutcome{refused.Error()}, true}
 	}
 	refused.Status = response.StatusCode
 	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {

@@ -2,10 +2,14 @@ package grapevine
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"sort"
 	"time"
 )
+
+// A lookup takes the saved list if the daemon has sent none for so long.
+const firstListWaitMax = time.Second
 
 // list is the part that equal lookups share. Its mutex is never held during a request.
 type list struct {
@@ -13,17 +17,21 @@ type list struct {
 	service  string
 	wanted   object
 	inserted chan struct{} // Closed when the daemon has the part, or is away.
-	filled   chan struct{} // Closed by the first item.
+	filled   chan struct{} // Closed by the first item, or by the saved list.
 
-	sorted    []Instance // Replaced, never changed.
-	available []Instance // The same, also with those that this host avoids.
-	version   int
-	source    *stream // It has brought the instances.
-	warnedOf  silence
+	sorted        []Instance // Replaced, never changed.
+	available     []Instance // The same, also with those that this host avoids.
+	version       int
+	source        *stream // It has brought the instances. Nil for a saved list.
+	warnedOf      silence
+	asSent        map[string]json.RawMessage // By key, also with unknown fields.
+	saved         savedList
+	hasTriedSaved bool
 
 	failedAt map[target]time.Time // Only of listed instances.
 	watches  map[*watch]struct{}  // One for each unanswered request of a transport.
-	spent    int                  // Of the budget, in calls.
+	isProbed map[target]bool
+	spent    int // Of the budget, in calls.
 
 	key     string // The mutex of the registry guards this group.
 	holders map[<-chan struct{}]*holder
@@ -74,13 +82,46 @@ func (l *list) awaitFirst(ctx context.Context) {
 	}
 }
 
+func (l *list) takeSavedIfLate() {
+	ctx, cancel := context.WithTimeout(l.life, firstListWaitMax)
+	defer cancel()
+	_ = l.session.until(ctx, l.session.isAway) // The timeout has the same consequence.
+	l.takeSaved()
+}
+
+// takeSavedIfAway ensures that Lookup returns with the saved list, and not shortly before it.
+func (l *list) takeSavedIfAway() {
+	isAway := false
+	if l.session.read(func() { isAway = l.session.isAway() }); isAway {
+		l.takeSaved()
+	}
+}
+
+func (l *list) takeSaved() {
+	l.update(func() {
+		if l.version > 0 || l.err != nil || l.hasTriedSaved {
+			return
+		}
+		l.hasTriedSaved = true
+		if instances := l.saved.load(); instances != nil {
+			l.replace(instances)
+		}
+	})
+}
+
 // use is read for code that acts on the instances. It warns if they are stale.
 func (l *list) use(look func()) {
 	mustWarn := false
 	l.read(func() {
 		look()
-		if l.source != nil && l.err == nil && l.isStale() {
-			present := silence{l.source, l.source.heardAfter.Load()}
+		if l.version == 0 || l.err != nil {
+			return
+		}
+		if l.saved.renew(); l.isStale() {
+			present := silence{heardAfter: -1} // A saved list has no stream.
+			if l.source != nil {
+				present = silence{l.source, l.source.heardAfter.Load()}
+			}
 			mustWarn, l.warnedOf = present != l.warnedOf, present
 		}
 	})
@@ -109,39 +150,52 @@ func (l *list) noteDepartures() {
 		}
 	}
 	for each := range l.watches {
-		if !l.has(each.instance.target()) {
-			delete(l.watches, each)
-			each.startBackup()
-		}
+		l.probeIfUnlisted(each)
 	}
 }
 
 func (l *list) body() any { return l.wanted }
 
+func (l *list) refused() { l.saved.delete() }
+
 func (l *list) take(item *wireItem, line []byte) error {
-	if item.Type != "instances" {
+	if item.Type != "instances" || l.err != nil {
 		return nil
 	}
 	news, err := decode[struct {
 		IsWhole bool `json:"is_whole"`
-		Changed []Instance
+		Changed []json.RawMessage
 		Removed []string
 	}](line)
 	if err != nil {
 		return err
 	}
-	now, isOld := news.Changed, map[string]bool{}
-	for _, key := range news.Removed {
-		isOld[key] = true
+	now, asSent := make([]Instance, len(news.Changed)), map[string]json.RawMessage{}
+	for at, text := range news.Changed {
+		if err := json.Unmarshal(text, &now[at]); err != nil {
+			return err
+		}
+		asSent[now[at].key()] = text
 	}
-	for _, each := range news.Changed {
-		isOld[each.key()] = true
+	for _, key := range news.Removed {
+		delete(l.asSent, key)
 	}
 	for _, each := range l.available {
-		if !news.IsWhole && !isOld[each.key()] {
-			now = append(now, each)
+		if key := each.key(); !news.IsWhole && l.asSent[key] != nil && asSent[key] == nil {
+			now, asSent[key] = append(now, each), l.asSent[key]
 		}
 	}
+	if current := l.session.stream.Load(); current != nil {
+		l.source = current
+	}
+	l.asSent = asSent
+	// A program may end right after its first call, so the file is written before that.
+	l.saved.save(now, asSent)
+	l.replace(now)
+	return nil
+}
+
+func (l *list) replace(now []Instance) {
 	sort.Slice(now, func(a, b int) bool { return now[a].key() < now[b].key() })
 	l.available, l.sorted = now, nil
 	for _, each := range now {
@@ -149,12 +203,8 @@ func (l *list) take(item *wireItem, line []byte) error {
 			l.sorted = append(l.sorted, each)
 		}
 	}
-	if current := l.session.stream.Load(); current != nil {
-		l.source = current
-	}
 	l.noteDepartures()
 	if l.version++; l.version == 1 {
 		close(l.filled)
 	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 // listRegistry gives equal lookups one list, and ends that list with the last of them.
 type listRegistry struct {
 	session *session
+	saved   *savedLists
 	mutex   sync.Mutex
 	byKey   map[string]*list
 }
@@ -73,6 +74,8 @@ func (r *listRegistry) add(key, name string, tags []string) *list {
 		filled:   make(chan struct{}),
 		failedAt: map[target]time.Time{},
 		watches:  map[*watch]struct{}{},
+		isProbed: map[target]bool{},
+		saved:    savedList{savedLists: r.saved, key: key},
 		key:      key,
 		holders:  map[<-chan struct{}]*holder{},
 	}
@@ -81,7 +84,9 @@ func (r *listRegistry) add(key, name string, tags []string) *list {
 	go func() {
 		defer close(l.inserted)
 		_ = r.session.insert(context.Background(), &l.part) // The lookups find it in Err.
+		l.takeSavedIfAway()
 	}()
+	go l.takeSavedIfLate()
 	return l
 }
 

@@ -59,6 +59,7 @@ func (m *monitor) until(ctx context.Context, isDone func() bool) error {
 type behaviour interface {
 	body() any // Nil: do not put it now.
 	accepted(cursor string)
+	refused() // The daemon has refused the part, or the token.
 	take(item *wireItem, line []byte) error
 }
 
@@ -86,6 +87,8 @@ func (p *part) Err() (err error) {
 }
 
 func (p *part) accepted(string) {}
+
+func (p *part) refused() {}
 
 func (p *part) end(err error) {
 	p.update(func() {

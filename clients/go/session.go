@@ -6,7 +6,11 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 )
+
+// A daemon that hangs must not hold up the start of an application.
+const firstAttemptWaitMax = 2 * time.Second
 
 // session is the one stream of a client. It is opened again after each failure, with all its parts.
 //
@@ -16,6 +20,7 @@ type session struct {
 	http            *requester
 	stop            context.CancelFunc
 	started         sync.Once
+	startedAt       time.Time
 	parts           sync.Map // Of *part, by name.
 	partCount       atomic.Int64
 	hasWaitingParts atomic.Bool            // Added while the daemon was away.
@@ -60,9 +65,17 @@ func (s *session) awaitDeletion(done <-chan struct{}) {
 	}
 }
 
-// start waits for the first attempt to open the stream. It returns only a lasting refusal.
-func (s *session) start(ctx context.Context) error {
-	s.started.Do(func() { go s.run() })
+// start returns the time at which the first attempt to open the stream began.
+func (s *session) start() time.Time {
+	s.started.Do(func() {
+		s.startedAt = time.Now()
+		go s.run()
+	})
+	return s.startedAt
+}
+
+// awaitAttempt waits for the first attempt to open the stream. It returns only a lasting refusal.
+func (s *session) awaitAttempt(ctx context.Context) error {
 	var failure error
 	_ = s.until(ctx, func() bool {
 		failure = s.failure
@@ -77,7 +90,8 @@ func (s *session) start(ctx context.Context) error {
 func (s *session) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.http.Timeout)
 	defer cancel()
-	if err := s.start(ctx); err != nil {
+	s.start()
+	if err := s.awaitAttempt(ctx); err != nil {
 		return err
 	}
 	// Earlier jobs may still be putting parts.
@@ -97,6 +111,9 @@ func (s *session) awaitStream(ctx context.Context) error {
 	}
 	return failure
 }
+
+// isAway needs the mutex. A daemon that refuses the stream is not away.
+func (s *session) isAway() bool { return s.failure != nil && refusal(s.failure).Status == 0 }
 
 // unavailable adds the reason why there is no stream, if one is known.
 func (s *session) unavailable(err error) error {
@@ -133,7 +150,9 @@ func (s *session) prepare(route string, p *part, kind behaviour) {
 func (s *session) insert(ctx context.Context, p *part) error {
 	bounded, cancel := context.WithTimeout(ctx, s.http.Timeout)
 	defer cancel()
-	err := s.start(bounded)
+	brief, cancelBrief := context.WithDeadline(bounded, s.start().Add(firstAttemptWaitMax))
+	defer cancelBrief()
+	err := s.awaitAttempt(brief)
 	s.read(func() {
 		switch {
 		case s.isClosed:
@@ -175,6 +194,9 @@ func (s *session) remove(p *part, reason error) <-chan struct{} {
 	query := ""
 	if _, isInstance := p.kind.(*Registration); isInstance && isPanicking() {
 		query = "?failure=panicked"
+	}
+	if refusal(reason).Status != 0 {
+		p.read(p.kind.refused)
 	}
 	p.end(reason)
 	return s.enqueue(func() { s.delete(p, query) })
@@ -253,6 +275,13 @@ func (s *session) drop(err error) (wasReady bool) {
 	}
 	if s.http.life.Err() != nil {
 		err = ErrClosed
+	}
+	if status := refusal(err).Status; status == 401 || status == 403 {
+		s.parts.Range(func(_, each any) bool {
+			p := each.(*part)
+			p.read(p.kind.refused)
+			return true
+		})
 	}
 	var before error
 	s.update(func() { before, wasReady, s.failure, s.isReady = s.failure, s.isReady, err, false })

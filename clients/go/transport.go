@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -16,10 +17,11 @@ const (
 	routesMax      = 128             // Half of the parts of a session.
 )
 
-// Transport lets an http.Client call services by name, as in http://web/orders. A host without dot
-// and port, other than localhost, is a service. Requests to it follow the rules of Lookup.Call, and
-// use the settings of base except for its proxy. Other requests go to base; nil stands for
-// http.DefaultTransport. The result keeps connections and lookups, so make it once.
+// Transport lets an http.Client call services by name, as in http://web/orders. A host without a
+// dot, other than localhost, is a service if it has no port or the default one. Requests to it
+// follow the rules of Lookup.Call, and use the settings of base except for its proxy. Other
+// requests go to base; nil stands for http.DefaultTransport. The result keeps connections and
+// lookups, so make it once.
 func (c *Client) Transport(base *http.Transport) http.RoundTripper {
 	t := &transport{lists: c.lists, others: base, settings: base, routes: map[string]*route{}}
 	if base == nil {
@@ -45,6 +47,7 @@ type transport struct {
 type route struct {
 	lookup  *Lookup
 	pool    *http.Transport
+	dial    dialer
 	lastUse uint64
 	users   int // The running requests, and the map of routes.
 }
@@ -53,7 +56,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if !isService(request.URL) {
 		return t.others.RoundTrip(request)
 	}
-	r := t.acquire(strings.ToLower(request.URL.Host))
+	r := t.acquire(strings.ToLower(request.URL.Hostname()))
 	defer func() {
 		t.mutex.Lock()
 		defer t.mutex.Unlock()
@@ -77,8 +80,23 @@ func (t *transport) CloseIdleConnections() {
 }
 
 func isService(u *url.URL) bool {
-	return u != nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" &&
-		!strings.ContainsAny(u.Host, ".:") && !strings.EqualFold(u.Host, "localhost")
+	if u == nil || u.Scheme != "http" && u.Scheme != "https" {
+		return false
+	}
+	host, port := u.Hostname(), u.Port()
+	return host != "" && !strings.ContainsAny(host, ".:") && !strings.EqualFold(host, "localhost") &&
+		(port == "" || port == portOf(0, u.Scheme))
+}
+
+// portOf replaces 0 with the default port of the scheme.
+func portOf(port int, scheme string) string {
+	switch {
+	case port != 0:
+		return strconv.Itoa(port)
+	case scheme == "https":
+		return "443"
+	}
+	return "80"
 }
 
 func (t *transport) acquire(name string) *route {
@@ -92,7 +110,8 @@ func (t *transport) acquire(name string) *route {
 			t.evictOldest()
 		}
 		lookup := t.lists.open(context.Background(), name, nil)
-		r = &route{lookup: lookup, pool: newPool(t.settings, name), users: 1}
+		dial := dialerOf(t.settings)
+		r = &route{lookup: lookup, pool: newPool(t.settings, dial, name), dial: dial, users: 1}
 		t.routes[name] = r
 	}
 	t.uses++
@@ -120,7 +139,22 @@ func (r *route) release() {
 	}
 }
 
-func newPool(settings *http.Transport, service string) *http.Transport {
+type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+func dialerOf(settings *http.Transport) dialer {
+	if settings.DialContext != nil {
+		return settings.DialContext
+	}
+	//lint:ignore SA1019 The user's old dialer stays in use, with its own timeout.
+	if dial := settings.Dial; dial != nil {
+		return func(_ context.Context, network, address string) (net.Conn, error) {
+			return dial(network, address)
+		}
+	}
+	return new(net.Dialer).DialContext
+}
+
+func newPool(settings *http.Transport, dial dialer, service string) *http.Transport {
 	pool := settings.Clone()
 	pool.Proxy = nil
 	if settings.TLSNextProto["h2"] != nil {
@@ -132,14 +166,6 @@ func newPool(settings *http.Transport, service string) *http.Transport {
 	}
 	if pool.TLSClientConfig.ServerName == "" {
 		pool.TLSClientConfig.ServerName = service
-	}
-	dial := pool.DialContext
-	if dial == nil {
-		//lint:ignore SA1019 The user's old dialer stays in use, with its own timeout.
-		if pool.Dial != nil {
-			return pool
-		}
-		dial = new(net.Dialer).DialContext
 	}
 	pool.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, connectTimeMax)

@@ -3,6 +3,7 @@
 package grapevine_test
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
@@ -18,6 +19,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -77,7 +79,8 @@ func TestOnlyServicesBypassTheProxy(t *testing.T) {
 	})
 	s.serve(echo)
 	equal(t, s.text(get("http://web/")), "web")
-	for _, host := range []string{"web:80", "web.invalid", "localhost", "[::1]"} {
+	equal(t, s.text(get("http://web:80/")), "web:80")
+	for _, host := range []string{"web:81", "web:443", "web.invalid", "localhost", "[::1]"} {
 		is(t, errorOf(s.caller.Get("http://"+host)), proxied)
 	}
 }
@@ -120,34 +123,69 @@ func TestAClosedConnectionRepeatsAPutButNoPost(t *testing.T) {
 	equal(t, count.Load(), 4)
 }
 
-func TestTheFirstAnswerCountsAfterAnInstanceHasLeft(t *testing.T) {
-	for _, winner := range []string{"old", "new"} {
-		winner := winner
-		t.Run(winner, func(t *testing.T) {
-			s := newSite(t, nil)
-			events, mayAnswer := make(chan string, 3), make(chan struct{})
-			serve := func(name string) *gv.Registration {
-				return s.serve(func(w http.ResponseWriter, r *http.Request) {
-					if events <- name; name == winner {
-						<-mayAnswer
-						fmt.Fprint(w, strings.Repeat(name, 100000))
-					} else {
-						<-r.Context().Done()
-						events <- "cancelled"
-					}
-				})
+func TestOnlyALostHostEndsAnAttempt(t *testing.T) {
+	const lost = "the instance has not answered: its host is lost"
+	for _, each := range []struct {
+		method string
+		probe  error
+		answer string
+	}{
+		{"PUT", syscall.ECONNREFUSED, "old"},
+		{"PUT", syscall.EHOSTUNREACH, "new"},
+		{"POST", syscall.EHOSTUNREACH, `Post "http://web/": ` + lost},
+	} {
+		each := each
+		t.Run(fmt.Sprint(each.method, " ", each.probe), func(t *testing.T) {
+			var oldAddress atomic.Value
+			var probes atomic.Int32
+			arrived, mayAnswer := make(chan bool, 1), make(chan struct{})
+			dial := func(_ context.Context, network, address string) (net.Conn, error) {
+				if oldAddress.CompareAndSwap(nil, address) || oldAddress.Load() != address {
+					return net.Dial(network, address)
+				}
+				if probes.Add(1) == 3 {
+					close(mayAnswer)
+				}
+				return nil, each.probe
 			}
-			old := serve("old")
-			answer := inBackground(func() string { return s.text(get("http://web/")) })
-			equal(t, receive(events), "old")
+			s := newSite(t, &http.Transport{DialContext: dial})
+			old := s.serve(func(w http.ResponseWriter, r *http.Request) {
+				arrived <- true
+				select {
+				case <-mayAnswer:
+					fmt.Fprint(w, "old")
+				case <-r.Context().Done():
+				}
+			})
+			request := must(http.NewRequest(each.method, "http://web/", nil))
+			answer := inBackground(func() string { return s.text(request) })
+			receive(arrived)
+			s.serve(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "new") })
 			old.Close()
-			until(t, func() bool { return s.web.Pick() == nil })
-			serve("new")
-			equal(t, receive(events), "new")
-			close(mayAnswer)
-			equal(t, strings.Count(answer(), winner), 100000)
-			equal(t, receive(events), "cancelled")
+			equal(t, answer(), each.answer)
+			equal(t, probes.Load() >= 2, true)
 		})
+	}
+}
+
+func TestALocationLosesOnlyThePortOfItsInstance(t *testing.T) {
+	s := newSite(t, nil)
+	s.serve(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Location", r.Header.Get("Wanted"))
+	})
+	port := fmt.Sprint(":", s.web.Pick().Port)
+	for sent, seen := range map[string]string{
+		"http://WEB" + port + "/a?b": "http://WEB/a?b",
+		"//web" + port:               "//web",
+		"http://web:1/":              "http://web:1/",
+		"http://other" + port:        "http://other" + port,
+		"/?to=http://web" + port:     "/?to=http://web" + port,
+	} {
+		request := get("http://web/")
+		request.Header.Set("Wanted", sent)
+		response := must(s.caller.Do(request))
+		response.Body.Close()
+		equal(t, response.Header.Get("Location"), seen)
 	}
 }
 

@@ -5,7 +5,15 @@
 if [[ -x /usr/lib/go/bin/go ]]; then export PATH=/usr/lib/go/bin:$PATH GOROOT=; fi
 export GOPROXY=off GOFLAGS=-buildvcs=false
 
-task_missing() { absent go git; }
+OLDEST_GO=1.19.9
+NEWEST_GO=1.26.3
+
+is_all() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
+
+task_missing() {
+    absent go git
+    if is_all; then absent micromamba; fi
+}
 
 task_format() { gofmt -w .; }
 
@@ -14,7 +22,44 @@ task_lint() {
     go vet ./...
     # Debian has another name for it.
     "$(command -v go-staticcheck || echo staticcheck)" ./...
+    if is_all; then
+        GOOS=windows go build .
+        GOOS=darwin go build .
+    fi
 }
+
+# replace OLD NEW: a filter that fails if its input lacks OLD.
+replace() {
+    local text
+    text=$(cat)
+    [[ $text == *"$1"* ]] || { echo "error: the README no longer has: $1" >&2 && return 1; }
+    printf '%s\n' "${text/"$1"/"$2"}"
+}
+
+shop_source() {
+    readme_block go 1 |
+        replace '"fmt"' '"application/driver-go/shop"' |
+        replace '"web"' 'shop.Name' |
+        replace 'http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {' '' |
+        replace 'fmt.Fprint(w, "hello") })' '' |
+        replace 'client.Close()' 'client.Close(); http.Handle("/", shop.Handler(client))'
+}
+
+# The adapter with this version of Go. It has its own module, because the version in go.mod selects
+# the behaviour of net/http.
+install_other_adapter() (
+    if [[ $(go env GOVERSION) == "go${1%.*}".* ]]; then return; fi
+    local folder=$TOOLS/go-$1
+    [[ -x $folder/bin/go ]] || micromamba create --quiet --yes --prefix "$folder" \
+        --override-channels --channel conda-forge "go-nocgo=$1"
+    export PATH=$folder/bin:$PATH GOROOT='' CGO_ENABLED=0
+    cp -r "$LIBRARY/conformance/adapter" "$OUTSIDE/adapter-$1"
+    cd "$OUTSIDE/adapter-$1" || exit
+    go mod init application
+    go mod edit -replace "grapevine.example/grapevine=$LIBRARY"
+    go mod tidy
+    go build -o "$OUT/other-adapter-go-${1%.*}"
+)
 
 # The programs use the module that is fetched from a clone.
 task_install() {
@@ -31,7 +76,8 @@ task_install() {
     cp -r "$LIBRARY/conformance" driver-go
     cp -r "$LIBRARY/examples/chat" chat
     mv driver-go/adapter adapter-go
-    mkdir server caller-go readme-go
+    mkdir server shop caller-go readme-go
+    shop_source >shop/main.go
     readme_block go 1 >server/main.go
     readme_block go 2 >caller-go/main.go
     readme_block go 3 >readme-go/main.go
@@ -41,6 +87,7 @@ task_install() {
     go mod verify
     go build -o "$OUT/" ./...
     program server-go "$OUT/server" -listen 127.0.0.1:0
+    program shop-go "$OUT/shop" -listen 127.0.0.1:0
     go test -c -vet=off -o "$OUT/own-test" grapevine.example/grapevine
 
     cd "$OUTSIDE/replacing" || exit
@@ -49,4 +96,9 @@ task_install() {
     go mod edit -replace "grapevine.example/grapevine=$LIBRARY"
     go mod tidy
     go build
+
+    if is_all; then
+        install_other_adapter "$OLDEST_GO"
+        install_other_adapter "$NEWEST_GO"
+    fi
 }
