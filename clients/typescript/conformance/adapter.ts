@@ -20,9 +20,14 @@ const byName = fetchByName(new Client());
 const textOf = ({ message, cause }: Error): string =>
   cause instanceof Error ? `${message}: ${textOf(cause)}` : message;
 
-async function send({ url, method, body, headers, timeout_ms = 30_000 }: Line) {
+async function send({ url, method, body, headers, timeout_ms = 30_000, is_plain }: Line) {
   const signal = AbortSignal.timeout(timeout_ms);
-  const response = await byName(url, { method, body: body || undefined, headers, signal });
+  const response = await (is_plain ? fetch : byName)(url, {
+    method,
+    body: body || undefined,
+    headers,
+    signal,
+  });
   return { status: response.status, body: await response.text() };
 }
 

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { NoAnswer, NoInstance, NotSent } from "grapevine-client";
 import { fetchByName } from "grapevine-client/fetch";
@@ -46,19 +46,65 @@ async function redirectsKeepTheName(): Promise<void> {
   }
 }
 
-async function certificatesMustHaveTheName(): Promise<void> {
+async function aLocationLosesOnlyThePortOfItsInstance(): Promise<void> {
+  const server = createServer(({ headers }, response) => {
+    response.writeHead(201, { Location: headers.wanted }).end();
+  });
+  await serve("made", server);
+  const { port } = server.address() as AddressInfo;
+  for (const [wanted, seen = wanted] of [
+    [`http://MADE:${port}/a?b`, "http://MADE/a?b"],
+    [`//made:${port}`, "//made"],
+    ["http://made:1/"],
+    [`http://other:${port}`],
+    [`/?to=http://made:${port}`],
+  ] as [string, string?][]) {
+    const { headers } = await fetch("http://made:80/", { headers: { wanted } });
+    assert.equal(headers.get("location"), seen);
+  }
+}
+
+function newCertificate() {
   const command =
     "req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=test -addext " +
-    "subjectAltName=DNS:secure,IP:127.0.0.1";
+    "subjectAltName=DNS:secure,DNS:slow,IP:127.0.0.1";
   const pem = execFileSync("openssl", command.split(" "), { stdio: "pipe" });
-  for (const name of ["secure", "wrong"]) {
-    await serve(name, createSecureServer({ key: pem, cert: pem }, echo));
-  }
   // Node does not export its Agent, and that of the package fits only some versions of Node.
   const known = (version: number): unknown =>
     Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
   const Agent = (known(2) ?? known(1))!.constructor as new (options: object) => object;
-  const init = { method: "POST", body: "x", dispatcher: new Agent({ connect: { ca: pem } }) };
+  return {
+    pem,
+    init: { method: "POST", body: "x", dispatcher: new Agent({ connect: { ca: pem } }) },
+  };
+}
+
+async function aSlowHandshakeIsNoFailure(): Promise<void> {
+  const { pem, init } = newCertificate();
+  const reached = new Set<number>();
+  const fronts = [0, 1].map((index) => {
+    const secure = createSecureServer({ key: pem, cert: pem }, (_request, response) =>
+      response.setHeader("connection", "close").end("late"),
+    );
+    return createTcpServer({ pauseOnConnect: true }, (socket) => {
+      reached.add(index);
+      setTimeout(() => secure.emit("connection", socket), 2500);
+    });
+  });
+  for (const front of fronts) {
+    await once(front.listen(0, "127.0.0.1"), "listening");
+    await register("slow", (front.address() as AddressInfo).port);
+  }
+  assert.equal(await get("https://slow:443/", init), "late");
+  assert.equal(reached.size, 1);
+  for (const front of fronts) front.close();
+}
+
+async function certificatesMustHaveTheName(): Promise<void> {
+  const { pem, init } = newCertificate();
+  for (const name of ["secure", "wrong"]) {
+    await serve(name, createSecureServer({ key: pem, cert: pem }, echo));
+  }
   assert.equal(await get("https://secure/", init), "x");
   await assert.rejects(get("https://wrong/", init), causedBy(NotSent));
   await assert.rejects(get("https://secure/"), causedBy(NotSent));
@@ -110,18 +156,15 @@ async function aClosedIdleConnectionIsReplaced(): Promise<void> {
 
 const arrival = async (server: Server) => (await once(server, "request"))[1] as ServerResponse;
 
-async function eitherAttemptCanAnswer(winner: 0 | 1): Promise<void> {
-  const [leaving, staying, name] = [createServer(), createServer(), `leaving-${winner}`];
-  const arrivals = [arrival(leaving), arrival(staying)];
-  const registration = await serve(name, leaving);
-  const answer = get(`http://${name}/`);
-  await arrivals[0];
+async function aRefusalShowsThatTheHostLives(): Promise<void> {
+  const leaving = createServer();
+  const registration = await serve("leaving", leaving);
+  const [answer, response] = [get("http://leaving/"), await arrival(leaving)];
+  await serve("leaving", createServer(echo));
+  leaving.close();
   await registration.close();
-  await serve(name, staying);
-  const responses = await Promise.all(arrivals);
-  responses[winner]!.end("won");
-  await once(responses[1 - winner]!, "close");
-  assert.equal(await answer, "won");
+  setTimeout(() => response.end("drained"), 2500); // Time for three connections.
+  assert.equal(await answer, "drained");
 }
 
 async function answersAreStreamed(): Promise<void> {
@@ -146,12 +189,12 @@ async function namesDoNotFillTheSession(): Promise<void> {
 }
 
 await redirectsKeepTheName();
+await aLocationLosesOnlyThePortOfItsInstance();
 await certificatesMustHaveTheName();
 await onlyCopiedBodiesAreRepeated();
 await anUnsentStreamGoesToAnotherInstance();
 await aClosedIdleConnectionIsReplaced();
-await eitherAttemptCanAnswer(0);
-await eitherAttemptCanAnswer(1);
+await Promise.all([aRefusalShowsThatTheHostLives(), aSlowHandshakeIsNoFailure()]);
 await answersAreStreamed();
 await namesDoNotFillTheSession();
 for (const server of servers) {

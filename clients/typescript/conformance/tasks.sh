@@ -2,13 +2,21 @@
 # For clients/conformance/tool.sh.
 export npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
 
+OLDEST_NODE=18.20.5
+NEWEST_NODE=26.10.0
+
+is_all() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
+
 tools() {
     cmp -s package-lock.json node_modules/.installed && return
     npm ci --prefer-offline --loglevel=error
     cp package-lock.json node_modules/.installed
 }
 
-task_missing() { absent node npm git openssl; }
+task_missing() {
+    absent node npm git openssl
+    if is_all; then absent micromamba; fi
+}
 
 task_format() { tools && npx prettier --write --log-level warn src examples conformance; }
 
@@ -42,12 +50,37 @@ install_from_git() {
     program own-test node "$PWD/library_test.js"
 }
 
+# install_other_adapter VERSION: the adapter with the fetch of that version of Node.
+install_other_adapter() {
+    if [[ $(node --version) == "v${1%%.*}".* ]]; then return; fi
+    local folder=$TOOLS/node-$1
+    [[ -x $folder/bin/node ]] || micromamba create --quiet --yes --prefix "$folder" \
+        --override-channels --channel conda-forge "nodejs=$1"
+    program "other-adapter-fetch-${1%%.*}" "$folder/bin/node" "$OUT/adapter.js"
+}
+
+# replace OLD NEW: a filter that fails if its input lacks OLD.
+replace() {
+    local text
+    text=$(cat)
+    [[ $text == *"$1"* ]] || { echo "error: the README no longer has: $1" >&2 && return 1; }
+    printf '%s\n' "${text/"$1"/"$2"}"
+}
+
+shop_source() {
+    echo 'import { orders } from "./shop_handler.js";'
+    readme_block ts 1 |
+        replace '"web"' 'process.env.SERVICE!' |
+        replace 'new Client();' 'new Client(); app.post("/", orders(client));'
+}
+
 compile_examples() {
+    shop_source >shop.ts
     readme_block ts 1 >server.ts
     readme_block ts 2 >caller.ts
     readme_block ts 3 >hello.ts
     readme_block ts 4 >closing.ts
-    cp "$LIBRARY"/conformance/*_test.ts .
+    cp "$LIBRARY"/conformance/{*_test,shop_handler}.ts .
     ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
     # Checks the declarations of the package too.
     "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext \
@@ -66,10 +99,15 @@ task_install() {
     program driver-typescript node "$OUT/driver.js"
     program readme-typescript node "$OUT/hello.js"
     program server-typescript env HOST=127.0.0.1 PORT=0 node "$OUT/server.js"
+    program shop-node env HOST=127.0.0.1 PORT=0 node "$OUT/shop.js"
     program caller-typescript node "$OUT/caller.js"
     program adapter-fetch node "$OUT/adapter.js"
     program own-test node "$OUT/library_test.js"
     program chat node "$OUT/chat.js"
     cd "$LIBRARY" || exit
-    if [[ ${GRAPEVINE_CLIENTS:-} == all ]]; then install_from_git; fi
+    if is_all; then
+        install_other_adapter "$OLDEST_NODE"
+        install_other_adapter "$NEWEST_NODE"
+        install_from_git
+    fi
 }

@@ -19,7 +19,6 @@ import type {
   QueryResult,
   Service,
 } from "./values.js";
-import { abortable, msUntil } from "./waiting.js";
 import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 
@@ -92,11 +91,7 @@ export class Client extends Closable {
     signal?.throwIfAborted();
     const list = this._lists.acquire(name, tags);
     try {
-      if (!list.version) {
-        const { deadline } = this.#http.limits();
-        await abortable(list.added, signal);
-        if (this.#session.id) await list.until(() => list.version, msUntil(deadline), signal);
-      }
+      if (!list.version) await list.waitUntilOpen(signal);
       return new Lookup(list, this.#http.timeoutMs);
     } catch (error) {
       void list.release();

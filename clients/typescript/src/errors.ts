@@ -23,6 +23,13 @@ export class Unavailable extends Error {
   }
 }
 
+/** The status 504, after which no request is repeated. Applications see it as `Unavailable`. */
+export class UnknownOutcome extends Unavailable {
+  constructor(message: string) {
+    super(message, true);
+  }
+}
+
 /** The application has closed the client, or this part of it. */
 export class Closed extends Error {
   override name = "Closed";

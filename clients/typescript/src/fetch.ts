@@ -6,10 +6,12 @@ import type { SharedList } from "./shared_lists.js";
 import { type Dispatcher, globalDispatcher } from "./undici.js";
 
 const NAMES_MAX = 128; // Half of the parts that a session can have.
+const SERVICE_URL = /^\s*(?:http:\/\/([\w-]+)(?::80)?|https:\/\/([\w-]+)(?::443)?)(?:[/?#]|$)/i;
 
 /**
- * Returns a `fetch` for which a host without dot and port, other than localhost, is a service.
- * It rejects with a `TypeError`, as `fetch` does, whose `cause` is the error of the call.
+ * Returns a `fetch` for which a host without a dot, other than localhost, is a service if it has no
+ * port or the default one. It rejects with a `TypeError`, as `fetch` does, whose `cause` is the
+ * error of the call.
  */
 export function fetchByName(client: Client): typeof fetch {
   if (typeof process === "undefined" || !process.versions?.undici) {
@@ -54,8 +56,9 @@ export function fetchByName(client: Client): typeof fetch {
   };
 }
 
-/** It reads the text, because `new URL` would drop the port 80. */
+/** It reads the text, which is faster than `new URL` and cannot throw. */
 function serviceOf(url: string): string | undefined {
-  const host = /^\s*https?:\/\/([\w-]+)(?:[/?#]|$)/i.exec(url)?.[1]?.toLowerCase();
+  const found = SERVICE_URL.exec(url);
+  const host = (found?.[1] ?? found?.[2])?.toLowerCase();
   return host === "localhost" ? undefined : host;
 }

@@ -1,17 +1,15 @@
 import { buffer } from "node:stream/consumers";
 import { Attempts } from "./balancer.js";
 import { NoAnswer, NotSent, toError } from "./errors.js";
+import { CONNECT_MS, type Target, tryToConnect, watchHost } from "./host_probe.js";
 import type { SharedList } from "./shared_lists.js";
 import { observe, onCancel, reject } from "./undici.js";
 import type { Abort, Dispatcher, DispatchOptions, DispatchHandler } from "./undici.js";
 import type { ListedInstance } from "./values.js";
 import { runAt } from "./waiting.js";
 
-const CONNECT_MS = 2000; // TCP repeats a lost first packet after one second.
 const COPIED_BODY_BYTES_MAX = 16 << 20; // Nothing special in this value.
 const IDEMPOTENT = new Set(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"]);
-// They may be repeated, but must not overlap.
-const WRITES = new Set(["PUT", "DELETE"]);
 // The caller or its dispatcher causes these errors, so they say nothing about the instance.
 const CALLER_ERRORS = new Set([
   "UND_ERR_INVALID_ARG",
@@ -21,21 +19,22 @@ const CALLER_ERRORS = new Set([
   "UND_ERR_DESTROYED",
 ]);
 const CLOSED_BY_PEER = new Set(["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"]);
+// It splits a URL into what precedes the host, the host, the port and the rest.
+const LOCATION = /^((?:https?:)?\/\/)([^/?#:]+):(\d+)([/?#].*)?$/i;
 
 interface Attempt {
   instance: ListedInstance;
   /** While it is absent, the attempt has no connection and has sent nothing. */
   abort?: Abort;
   cancelTimer?: () => void;
-  /** Another attempt has begun beside this one. */
-  hasSuccessor?: boolean;
+  stopProbe?: () => void;
 }
 
-/** One request of fetch to a service. Fetch gets the first answer that is not repeated. */
+/** One request of fetch to a service. It has one attempt at a time. */
 export class FetchCall {
-  readonly #running = new Set<Attempt>();
+  #current?: Attempt;
   #attempts?: Attempts;
-  #state: "choosing" | "answered" | "failed" = "choosing";
+  #state: "choosing" | "answered" | "ended" = "choosing";
   #stopWatching?: () => void;
 
   constructor(
@@ -64,7 +63,7 @@ export class FetchCall {
       if (this.#state !== "choosing") return;
       const first = list.pickOrThrow();
       this.#attempts = new Attempts(list.balancer, first, isIdempotent);
-      this.#stopWatching = list.changed.watch(() => this.#replaceUnlisted());
+      this.#stopWatching = list.changed.watch(() => this.#probeIfUnlisted());
       this.#send(first);
     } catch (error) {
       this.#fail(toError(error));
@@ -73,71 +72,94 @@ export class FetchCall {
 
   #send(instance: ListedInstance): void {
     const attempt: Attempt = { instance };
-    this.#running.add(attempt);
-    const isSecure = this.options.origin.startsWith("https:");
-    const origin = isSecure ? instance.url.replace("http:", "https:") : instance.url;
+    this.#current = attempt;
+    const origin = this.#isSecure ? instance.url.replace("http:", "https:") : instance.url;
     // undici checks the certificate against this header. V8 is slow to add a field to a spread.
     const headers = Object.assign({}, this.options.headers, { host: this.list.service });
     const handler = observe(this.handler, {
       connected: (abort) => {
         attempt.cancelTimer?.();
         attempt.abort = abort;
-        if (!this.#running.has(attempt)) this.#abandon(attempt);
+        if (attempt !== this.#current) this.#abandon(attempt);
       },
       answered: (status) => this.#answered(attempt, status),
-      failed: (error) => this.#failed(attempt, error),
+      relocate: (location) => this.#withoutPort(location, instance),
+      completed: () => this.#finish("ended"),
+      failed: (error) => {
+        attempt.abort &&= () => {}; // The dispatcher has ended it, and may reuse its connection.
+        this.#failed(attempt, error);
+      },
     });
     try {
       this.dispatcher.dispatch({ ...this.options, origin, headers }, handler);
     } catch (error) {
       this.#failed(attempt, toError(error));
     }
-    if (attempt.abort || !this.#running.has(attempt)) return;
-    // The last instance gets the dispatcher's own timeout, because it may only wait in its queue.
-    attempt.cancelTimer = runAt(performance.now() + CONNECT_MS, () => this.#replace(attempt));
+    if (attempt === this.#current && !attempt.abort) this.#limitConnecting(attempt);
   }
 
-  #replaceUnlisted(): void {
-    for (const attempt of [...this.#running]) {
-      if (!this.list.balancer.has(attempt.instance)) this.#replace(attempt);
-    }
+  get #isSecure(): boolean {
+    return this.options.origin.startsWith("https:");
   }
 
-  /** A sent request continues, because a draining instance looks like a host without power. */
-  #replace(attempt: Attempt): void {
-    if (attempt.abort && WRITES.has(this.options.method)) return;
-    const next = this.#successorOf(attempt, attempt.abort ? new NoAnswer() : new NotSent());
-    if (!next) return;
-    if (!attempt.abort) this.#abandon(attempt);
-    this.#send(next);
+  #targetOf({ address, port }: ListedInstance): Target {
+    return { host: address, port: port || (this.#isSecure ? 443 : 80) };
   }
 
-  #successorOf(attempt: Attempt, error: Error): ListedInstance | undefined {
-    if (attempt.hasSuccessor || this.#state !== "choosing") return undefined;
+  /** Only TCP has a limit. The dispatcher reports nothing before the end of the TLS handshake. */
+  #limitConnecting(attempt: Attempt): void {
+    const probe = async () => {
+      const result = await tryToConnect(this.#targetOf(attempt.instance), CONNECT_MS / 2);
+      if (result === "unreachable") this.#replaceUnconnected(attempt);
+    };
+    attempt.cancelTimer = this.#isSecure
+      ? runAt(performance.now() + CONNECT_MS / 2, () => void probe())
+      : runAt(performance.now() + CONNECT_MS, () => this.#replaceUnconnected(attempt));
+  }
+
+  /** The last instance gets the dispatcher's own timeout, because it may only wait in its queue. */
+  #replaceUnconnected(attempt: Attempt): void {
+    if (attempt === this.#current && !attempt.abort) this.#tryAnother(attempt, new NotSent());
+  }
+
+  /** An instance that has left the list may be draining, so only a lost host ends its attempt. */
+  #probeIfUnlisted(): void {
+    const attempt = this.#current;
+    if (!attempt) return;
+    if (this.list.balancer.has(attempt.instance)) return stopProbe(attempt);
+    attempt.stopProbe ??= watchHost(this.#targetOf(attempt.instance), () =>
+      this.#failed(attempt, new Error("its host is lost")),
+    );
+  }
+
+  /** False if no other attempt may follow. */
+  #tryAnother(attempt: Attempt, error: Error): boolean {
     const next = this.#attempts?.after(attempt.instance, error, performance.now());
-    attempt.hasSuccessor = next !== undefined;
-    return next;
-  }
-
-  #answered(attempt: Attempt, status: number): boolean {
-    if (!this.#running.has(attempt)) return false;
-    if (status === 503) {
-      const next = this.#successorOf(attempt, new NoAnswer());
-      if (next || this.#running.size > 1) {
-        this.#abandon(attempt);
-        if (next) this.#send(next);
-        return false;
-      }
-    } else {
-      this.list.balancer.succeeded(attempt.instance);
-    }
-    this.#finish("answered", attempt);
+    if (!next) return false;
+    this.#abandon(attempt);
+    this.#send(next);
     return true;
   }
 
+  #answered(attempt: Attempt, status: number): boolean {
+    if (attempt !== this.#current) return false;
+    if (status !== 503) this.list.balancer.succeeded(attempt.instance);
+    else if (this.#tryAnother(attempt, new NoAnswer())) return false;
+    stopProbe(attempt);
+    this.#finish("answered");
+    return true;
+  }
+
+  /** A server can build a URL from the Host header and its own port, which would be no service. */
+  #withoutPort(location: string, instance: ListedInstance): string {
+    const [, start, host, port, rest = ""] = LOCATION.exec(location) ?? [];
+    const isOwn =
+      host?.toLowerCase() === this.list.service && Number(port) === this.#targetOf(instance).port;
+    return isOwn ? `${start}${host}${rest}` : location;
+  }
+
   #failed(attempt: Attempt, cause: NodeJS.ErrnoException): void {
-    if (!this.#running.delete(attempt)) return;
-    attempt.cancelTimer?.();
+    if (attempt !== this.#current) return;
     const { instance } = attempt;
     const { code = "" } = cause;
     if (CALLER_ERRORS.has(code)) return this.#fail(cause);
@@ -147,37 +169,44 @@ export class FetchCall {
       this.list.balancer.failed(instance, performance.now());
       return this.#fail(error);
     }
-    const next = this.#successorOf(attempt, error);
-    if (next) return this.#send(next);
-    if (this.#running.size) return;
+    if (this.#tryAnother(attempt, error)) return;
     // A healthy instance can close an idle connection just as the request is written. Other HTTP
     // clients then open a new one by themselves. undici knows the bytes only after an orderly end.
     const wasNew = (cause as { socket?: { bytesRead?: number } }).socket?.bytesRead === 0;
     const wasIdle = attempt.abort && CLOSED_BY_PEER.has(code) && !wasNew;
-    if (wasIdle && this.#attempts?.takeRepetition(instance)) this.#send(instance);
-    else this.#fail(error);
+    if (!wasIdle || !this.#attempts?.takeRepetition(instance)) return this.#fail(error);
+    this.#abandon(attempt);
+    this.#send(instance);
+    this.#probeIfUnlisted();
   }
 
   #abandon(attempt: Attempt): void {
-    this.#running.delete(attempt);
+    if (attempt === this.#current) this.#current = undefined;
     attempt.cancelTimer?.();
+    stopProbe(attempt);
     attempt.abort?.(new Error("the answer is no longer needed"));
   }
 
   #fail(error: Error): void {
-    if (this.#state === "failed") return;
-    this.#finish("failed");
+    // Fetch also cancels a complete redirect. In Node 18, an error would then empty the next body.
+    if (this.#state === "ended") return;
+    this.#finish("ended");
+    if (this.#current) this.#abandon(this.#current);
     reject(this.handler, error);
   }
 
-  #finish(state: "answered" | "failed", chosen?: Attempt): void {
+  #finish(state: "answered" | "ended"): void {
     if (this.#state === "choosing") {
       this.#stopWatching?.();
       void this.list.release();
     }
     this.#state = state;
-    for (const attempt of this.#running) if (attempt !== chosen) this.#abandon(attempt);
   }
+}
+
+function stopProbe(attempt: Attempt): void {
+  attempt.stopProbe?.();
+  attempt.stopProbe = undefined;
 }
 
 function lengthOf(headers: Record<string, string>): number {

@@ -1,7 +1,13 @@
 // Requests to the daemon, and the rules for repeating them.
 import { browserPlatform } from "./browser.js";
-import { Closed, Refused, toError, Unavailable } from "./errors.js";
-import { checkUrl, type Endpoint, type Incoming, type Platform } from "./platform.js";
+import { Closed, Refused, toError, Unavailable, UnknownOutcome } from "./errors.js";
+import {
+  checkUrl,
+  type Endpoint,
+  type Incoming,
+  type ListStore,
+  type Platform,
+} from "./platform.js";
 import type { Options } from "./values.js";
 import { abortable, type Limits, msUntil, pauseMs, runAt, sleep } from "./waiting.js";
 
@@ -13,6 +19,7 @@ export class Http {
   isClosed = false;
   #loading?: Promise<Platform>;
   #platform?: Platform;
+  #search?: Promise<[Platform, Endpoint]>;
   #endpoint?: Endpoint;
   #overlay?: string;
   #lastUsed?: Endpoint; // It outlasts `reset`, because an exit cannot look for the daemon.
@@ -20,6 +27,15 @@ export class Http {
   constructor(private readonly options: Options) {
     checkUrl(options.url);
     this.timeoutMs = options.timeoutMs ?? 30_000;
+  }
+
+  get listStore(): ListStore | undefined {
+    return this.#platform?.listStore;
+  }
+
+  /** Waits for the search for the daemon, which sets `listStore`. A request gets its error. */
+  async searched(): Promise<void> {
+    await Promise.allSettled([this.#search]);
   }
 
   /** The limits of a call that begins now. */
@@ -41,6 +57,7 @@ export class Http {
         return await this.requestOnce<T>(method, path, body, limits);
       } catch (error) {
         limits.signal?.throwIfAborted();
+        if (error instanceof UnknownOutcome) throw error;
         let pause = pauseMs(failures);
         if (error instanceof Unavailable) {
           this.reset();
@@ -100,18 +117,23 @@ export class Http {
     if (status < 300) return response;
     const { detail, cure, field } = ((await contentOf(response)) ?? {}) as Partial<Refused>;
     const seconds = (status === 429 && Number(response.header("retry-after"))) || 0;
-    throw new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
+    const refused = new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
+    throw status === 504 ? new UnknownOutcome(refused.message) : refused;
   }
 
   async #find(needsOverlay: boolean, signal: AbortSignal): Promise<[Platform, Endpoint]> {
+    const [platform, endpoint] = await (this.#search = this.#findEndpoint());
+    if (needsOverlay) this.#overlay ??= endpoint.overlay || (await this.#onlyOverlay(signal));
+    return [platform, endpoint];
+  }
+
+  async #findEndpoint(): Promise<[Platform, Endpoint]> {
     this.#platform = await (this.#loading ??= loadPlatform(this.options));
     const given = this.options.token;
     this.#endpoint ??= await this.#platform.find(
       typeof given === "function" ? await given() : given,
     );
-    const endpoint = (this.#lastUsed = this.#endpoint);
-    if (needsOverlay) this.#overlay ??= endpoint.overlay || (await this.#onlyOverlay(signal));
-    return [this.#platform, endpoint];
+    return [this.#platform, (this.#lastUsed = this.#endpoint)];
   }
 
   /** Returns a function that undoes it, or nothing if the platform is not loaded or has no exit. */

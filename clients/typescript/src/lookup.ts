@@ -139,7 +139,7 @@ export class Lookup extends Closable implements AsyncIterable<Instance[]> {
   }
 
   #use(): Balancer {
-    if (!this.#isClosed) this.#list.warnIfStale();
+    if (!this.#isClosed) this.#list.noteUse(performance.now());
     return this.#list.balancer;
   }
 

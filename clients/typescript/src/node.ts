@@ -7,6 +7,7 @@ import { homedir } from "node:os";
 import { urlToHttpOptions } from "node:url";
 import { toError, Unavailable } from "./errors.js";
 import { sendAtCleanExit } from "./node_exit.js";
+import { findListFolder, ListFolder } from "./node_lists.js";
 import { checkListeners, checkListenersSync, ownerOfToken, type Peer } from "./node_owner.js";
 import {
   checkUrl,
@@ -30,6 +31,7 @@ export function nodePlatform(options: Options): Platform {
   const secure = new https.Agent({ ...KEEP, ca: trusted });
   const url = options.url || env.GRAPEVINE_URL;
   checkUrl(url);
+  const listFolder = findListFolder();
   let lastPeer: Peer | undefined; // An exit cannot resolve the name of the daemon.
   return {
     async find(token) {
@@ -37,8 +39,11 @@ export function nodePlatform(options: Options): Platform {
       if (!options.tokenFile) token ||= env.GRAPEVINE_TOKEN;
       const access = file && !token ? await readToken(file) : { token };
       const overlay = options.overlay || env.GRAPEVINE_OVERLAY;
+      const state = options.state || env.GRAPEVINE_STATE;
+      const identity = [url, state, overlay, access.token].map((each) => each ?? "");
+      if (listFolder) this.listStore = new ListFolder(listFolder, identity);
       if (url) return { url: url.replace(/\/+$/, ""), ...access, overlay };
-      return { ...(await findLocal(options.state || env.GRAPEVINE_STATE, access)), overlay };
+      return { ...(await findLocal(state, access)), overlay };
     },
     send: (to, path, request) =>
       send(to.url.startsWith("https:") ? secure : plain, to.url, path, request, async (peer) => {

@@ -1,4 +1,4 @@
-// What differs between Node and browsers: finding the daemon, and sending one request.
+// What differs between Node and browsers: finding the daemon, sending a request, saving lists.
 
 /** `owner` is the user of the daemon, if the token is from its state folder. */
 export type Endpoint = { url: string; token?: string; owner?: number; overlay?: string };
@@ -17,7 +17,19 @@ export interface Incoming {
   body: AsyncIterable<string>;
 }
 
+/** Keeps the lists of one configuration for other clients. All functions can throw. */
+export interface ListStore {
+  /** Undefined if it is missing or too old. */
+  read(key: string): string | undefined;
+  write(key: string, content: string): void;
+  /** Sets its age to zero, or writes it if it is gone. */
+  renew(key: string, content: string): void;
+  delete(key: string): void;
+}
+
 export interface Platform {
+  /** It depends on the token, so `find` sets it, even if that finds no daemon. */
+  listStore?: ListStore;
   find(token: string | undefined): Promise<Endpoint>;
   send(to: Endpoint, path: string, request: Outgoing): Promise<Incoming>;
   closeIdle(): void;

@@ -1,4 +1,4 @@
-import { Refused, toError, Unavailable } from "./errors.js";
+import { Refused, toError, Unavailable, UnknownOutcome } from "./errors.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, DrainResult, Health, Service } from "./values.js";
 import { abortable, msUntil, pauseMs, sleep } from "./waiting.js";
@@ -100,6 +100,7 @@ export class Registration extends Part {
         const behind = readers.filter(({ state }) => state !== "confirmed" && state !== "assumed");
         return { is_confirmed, readers, behind };
       } catch (error) {
+        if (error instanceof UnknownOutcome) throw error;
         if (error instanceof Unavailable) http.reset();
         else if (!(error instanceof Refused && error.status === 503)) throw error;
         await sleep(Math.min(pauseMs(failures), msUntil(deadline)), signal);

@@ -17,6 +17,7 @@ import type { WireItem } from "./wire.js";
 const HEARTBEAT_MS = 15_000; // Of a daemon that does not state its own.
 const SILENCE_MS_MAX = 3 * HEARTBEAT_MS;
 const LINE_LENGTH_MAX = 64 << 20;
+const FIRST_ATTEMPT_MS = 2000; // A daemon that hangs must not hold up the start of an application.
 
 /** What a session carries. */
 export abstract class Part extends Closable {
@@ -91,6 +92,7 @@ export class Session {
   #abort?: AbortController;
   #failure?: Error;
   #isReady = false;
+  #startedAt?: number;
   #heardAt = 0;
   #heartbeatMs = HEARTBEAT_MS;
   #forgetExit?: () => void;
@@ -105,10 +107,20 @@ export class Session {
     return performance.now() - this.#heardAt > 3 * this.#heartbeatMs;
   }
 
+  /** Why the last attempt to open the stream has failed, or why the stream has ended. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
+  /** Calls `onChange` at least after each failure. Returns a function that undoes it. */
+  watch(onChange: () => void): () => void {
+    return this.#changed.watch(onChange);
+  }
+
   /** At the deadline the part stays, and the daemon gets it when it answers again. */
   async add<T extends Part>(part: T, signal?: AbortSignal): Promise<T> {
     const limits = this.http.limits(signal);
-    await this.#start(limits);
+    await this.#start(limits, FIRST_ATTEMPT_MS);
     const added = this.#inOrder(async () => {
       if (this.http.isClosed) throw new Closed("the client is closed");
       if (part.error) return;
@@ -243,9 +255,14 @@ export class Session {
     this.#changed.notify();
   }
 
-  async #start({ deadline, signal }: Limits): Promise<void> {
+  /** Waits for the first attempt to open the stream, at most until that is `ageMsMax` old. */
+  async #start({ deadline, signal }: Limits, ageMsMax = Infinity): Promise<void> {
     signal?.throwIfAborted();
-    if (!this.#abort) void this.#run();
+    if (this.#startedAt === undefined) {
+      this.#startedAt = performance.now();
+      void this.#run();
+    }
+    deadline = Math.min(deadline, this.#startedAt + ageMsMax);
     await this.#changed.until(() => this.#isReady || this.#failure, msUntil(deadline), signal);
     const failure = this.#failure;
     if (failure instanceof Refused && [400, 401, 403].includes(failure.status)) throw failure;

@@ -1,29 +1,37 @@
 // Equal lookups share one part, because a session has at most 256 parts.
 import { Balancer } from "./balancer.js";
-import { NoInstance, toError, Unavailable } from "./errors.js";
+import { NoInstance, Refused, toError, Unavailable } from "./errors.js";
+import { SavedList } from "./saved_list.js";
 import { Part, type Session } from "./session.js";
 import type { ListedInstance } from "./values.js";
+import { msUntil, runAt } from "./waiting.js";
 import { readInstance, type WireItem } from "./wire.js";
+
+const FIRST_LIST_MS = 1000; // If the daemon sends no list for so long, the saved one is used.
 
 /** It counts its users and has no reference to them, so an unclosed lookup keeps no memory. */
 export class SharedList extends Part {
   readonly balancer = new Balancer();
-  readonly added: Promise<unknown>;
   /** It is 0 until the first list arrives. */
   version = 0;
   #users = 0;
   #listedInSession?: string;
   #hasWarned = false;
+  /** The daemon has the part, or is away and the saved list was tried. */
+  #isAdded = false;
+  #savedAttempt?: Promise<void>;
+  readonly #cancelTimer = runAt(performance.now() + FIRST_LIST_MS, () => void this.#takeSaved());
+  readonly #stopWatching = this.session.watch(() => void this.#followSession());
 
   constructor(
     session: Session,
     readonly service: string,
     tags: string[],
+    private readonly saved: SavedList,
     private readonly onEnd: () => void,
   ) {
     super(session, "lookups", { name: service, tags });
-    this.added = session.add(this);
-    this.added.catch((error) => this.end(toError(error)));
+    this.#add().catch((error) => this.end(toError(error)));
   }
 
   /** Each call needs one `release`. */
@@ -40,10 +48,20 @@ export class SharedList extends Part {
     return !!this.error || this.#listedInSession !== this.session.id || this.session.isSilent;
   }
 
-  warnIfStale(): void {
+  /** Keeps the saved list from expiring, and warns if the list is stale. */
+  noteUse(now: number): void {
+    if (!this.error) this.saved.renew(now);
     if (this.#hasWarned || !this.isStale) return;
     this.#hasWarned = true;
     this.session.onError(this.#staleError());
+  }
+
+  /** Waits for the first list, unless there is no stream. Throws why the part was not added. */
+  async waitUntilOpen(signal?: AbortSignal): Promise<void> {
+    const { deadline } = this.session.http.limits();
+    await this.until(() => this.version || this.#isAdded, undefined, signal);
+    if (this.error && !this.#isAdded) throw this.error;
+    if (this.session.id) await this.until(() => this.version, msUntil(deadline), signal);
   }
 
   /** Waits for the first list, at most for the client's timeout. */
@@ -54,8 +72,9 @@ export class SharedList extends Part {
   /** The instance for the first attempt of a call. */
   pickOrThrow(): ListedInstance {
     if (this.error) throw this.error;
-    this.warnIfStale();
-    const instance = this.balancer.pick(performance.now());
+    const now = performance.now();
+    this.noteUse(now);
+    const instance = this.balancer.pick(now);
     if (instance) return instance;
     if (this.isStale) throw this.#staleError();
     const cure = "check the name, and see 'grapevine status'";
@@ -70,6 +89,7 @@ export class SharedList extends Part {
     this.#listedInSession = this.session.id || undefined;
     this.#hasWarned = false;
     this.version++;
+    this.saved.save(this.balancer.byKey.values());
   }
 
   /** @internal */
@@ -80,7 +100,37 @@ export class SharedList extends Part {
   /** @internal */
   override end(error: Error): void {
     if (!this.error) this.onEnd();
+    if (error instanceof Refused) this.saved.delete();
+    this.#cancelTimer();
+    this.#stopWatching();
     super.end(error);
+  }
+
+  async #add(): Promise<void> {
+    await this.session.add(this);
+    await this.#followSession(); // The stream may have failed before this list was made.
+    this.#isAdded = true;
+    this.changed.notify();
+  }
+
+  async #followSession(): Promise<void> {
+    const { failure } = this.session;
+    if (failure instanceof Refused) {
+      if (failure.status === 401 || failure.status === 403) this.saved.delete();
+    } else if (failure) {
+      await this.#takeSaved();
+    }
+  }
+
+  #takeSaved(): Promise<void> {
+    return (this.#savedAttempt ??= this.session.http.searched().then(() => {
+      if (this.version || this.error) return;
+      const instances = this.saved.load();
+      if (!instances.length) return;
+      this.balancer.update(instances, []);
+      this.version++;
+      this.changed.notify();
+    }));
   }
 
   #staleError(): Unavailable {
@@ -92,6 +142,7 @@ export class SharedList extends Part {
 /** The lists of one client. */
 export class SharedLists {
   readonly #byKey = new Map<string, SharedList>();
+  #hasReported = false;
 
   constructor(private readonly session: Session) {}
 
@@ -101,9 +152,16 @@ export class SharedLists {
     const key = JSON.stringify([name, tags]);
     let list = this.#byKey.get(key);
     if (!list) {
-      list = new SharedList(this.session, name, tags, () => this.#byKey.delete(key));
+      const saved = new SavedList(this.session.http, key, (error) => this.#reportOnce(error));
+      list = new SharedList(this.session, name, tags, saved, () => this.#byKey.delete(key));
       this.#byKey.set(key, list);
     }
     return list.acquire();
+  }
+
+  #reportOnce(cause: unknown): void {
+    if (this.#hasReported) return;
+    this.#hasReported = true;
+    this.session.onError(new Error(`cannot use saved lists: ${toError(cause).message}`, { cause }));
   }
 }

@@ -13,17 +13,24 @@ export interface Dispatcher {
 }
 
 export type Abort = (reason: Error) => void;
-type Controller = { abort: Abort };
+type Controller = { abort: Abort; rawHeaders?: AnswerHeaders | null };
+/** Names and values in turn, or the values by their names in lower case. */
+type AnswerHeaders = (Buffer | string)[] | Record<string, string | string[]>;
 
 export interface DispatchHandler {
   onConnect?(abort: Abort): void;
-  onHeaders?(status: number, ...rest: unknown[]): unknown;
+  onHeaders?(status: number, headers: AnswerHeaders, ...rest: unknown[]): unknown;
   onData?(chunk: Uint8Array): unknown;
   onComplete?(trailers: unknown): void;
   onError?(error: Error): void;
 
   onRequestStart?(controller: Controller): void;
-  onResponseStart?(controller: Controller, status: number, ...rest: unknown[]): void;
+  onResponseStart?(
+    controller: Controller,
+    status: number,
+    headers: AnswerHeaders,
+    ...rest: unknown[]
+  ): void;
   onResponseData?(controller: Controller, chunk: Uint8Array): void;
   onResponseEnd?(controller: Controller, trailers: unknown): void;
   onResponseError?(controller: Controller | undefined, error: Error): void;
@@ -35,6 +42,10 @@ export interface Observer {
   connected(abort: Abort): void;
   /** Returns whether fetch gets this answer. */
   answered(status: number): boolean;
+  /** Returns what fetch gets for this value of the header Location. */
+  relocate(location: string): string;
+  /** Fetch gets the end of its answer next. */
+  completed(): void;
   failed(error: Error): void;
 }
 
@@ -60,25 +71,52 @@ export function reject(handler: DispatchHandler, error: Error): void {
 /** A handler for one attempt, which streams an accepted answer to the handler of fetch. */
 export function observe(handler: DispatchHandler, observer: Observer): DispatchHandler {
   let target: DispatchHandler | undefined;
-  const accept = (status: number) => {
-    if (status >= 200 && observer.answered(status)) target = handler;
+  const accept = (status: number, headers: AnswerHeaders, raw?: AnswerHeaders | null) => {
+    if (status < 200 || !observer.answered(status)) return target;
+    relocate(headers, observer);
+    if (raw) relocate(raw, observer);
+    target = handler;
+    return target;
+  };
+  const complete = () => {
+    if (target) observer.completed();
     return target;
   };
   if (handler.onConnect) {
     return {
       onConnect: (abort) => observer.connected(abort),
-      onHeaders: (status, ...rest) => accept(status)?.onHeaders?.(status, ...rest),
+      onHeaders: (status, headers, ...rest) =>
+        accept(status, headers)?.onHeaders?.(status, headers, ...rest),
       onData: (chunk) => target?.onData?.(chunk),
-      onComplete: (trailers) => target?.onComplete?.(trailers),
+      onComplete: (trailers) => complete()?.onComplete?.(trailers),
       onError: (error) => observer.failed(error),
     };
   }
   return {
     onRequestStart: (controller) => observer.connected((reason) => controller.abort(reason)),
-    onResponseStart: (controller, status, ...rest) =>
-      accept(status)?.onResponseStart?.(controller, status, ...rest),
+    onResponseStart: (controller, status, headers, ...rest) =>
+      accept(status, headers, controller.rawHeaders)?.onResponseStart?.(
+        controller,
+        status,
+        headers,
+        ...rest,
+      ),
     onResponseData: (controller, chunk) => target?.onResponseData?.(controller, chunk),
-    onResponseEnd: (controller, trailers) => target?.onResponseEnd?.(controller, trailers),
+    onResponseEnd: (controller, trailers) => complete()?.onResponseEnd?.(controller, trailers),
     onResponseError: (_controller, error) => observer.failed(error),
   };
+}
+
+function relocate(headers: AnswerHeaders, observer: Observer): void {
+  if (!Array.isArray(headers)) {
+    if (typeof headers.location === "string")
+      headers.location = observer.relocate(headers.location);
+    return;
+  }
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at]!;
+    if (name.length !== "location".length || name.toString().toLowerCase() !== "location") continue;
+    const location = observer.relocate(headers[at + 1]!.toString("latin1"));
+    headers[at + 1] = Buffer.from(location, "latin1");
+  }
 }

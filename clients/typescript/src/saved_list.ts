@@ -1,0 +1,78 @@
+import type { Http } from "./http.js";
+import type { ListStore } from "./platform.js";
+import type { ListedInstance } from "./values.js";
+import { readInstance, type WireInstance } from "./wire.js";
+
+const RENEWAL_MS = 60_000; // All libraries have this value.
+
+/** The saved copy of one list. Its failures fail no call, and go only to `report`. */
+export class SavedList {
+  /** The one that was used last. A replaced token gives the client another store. */
+  #store?: ListStore;
+  #content = "";
+  #renewAt = Infinity;
+
+  constructor(
+    private readonly http: Http,
+    private readonly key: string,
+    private readonly report: (error: unknown) => void,
+  ) {}
+
+  /** Empty if there is no usable file. */
+  load(): ListedInstance[] {
+    let instances: ListedInstance[] = [];
+    this.#use(this.http.listStore, (store) => {
+      const content = store.read(this.key);
+      if (content === undefined) return;
+      instances = readList(content);
+      this.#content = content;
+      this.#renewAt = 0;
+    });
+    return instances;
+  }
+
+  save(listed: Iterable<ListedInstance>): void {
+    this.#use(this.http.listStore, (store) => {
+      // The daemon has not sent these two fields.
+      const instances = [...listed].map((each) => ({
+        ...each,
+        endpoint: undefined,
+        url: undefined,
+      }));
+      if (!instances.length) return this.delete();
+      this.#content = JSON.stringify({ instances });
+      this.#renewAt = performance.now() + RENEWAL_MS;
+      store.write(this.key, this.#content);
+    });
+  }
+
+  /** It runs in every call, and keeps the file of a list that is in use from expiring. */
+  renew(now: number): void {
+    if (now < this.#renewAt) return;
+    this.#renewAt = now + RENEWAL_MS;
+    this.#use(this.http.listStore, (store) => store.renew(this.key, this.#content));
+  }
+
+  delete(): void {
+    this.#renewAt = Infinity;
+    this.#use(this.#store ?? this.http.listStore, (store) => store.delete(this.key));
+  }
+
+  #use(store: ListStore | undefined, action: (store: ListStore) => void): void {
+    if (!store) return;
+    try {
+      action((this.#store = store));
+    } catch (error) {
+      this.report(error);
+    }
+  }
+}
+
+function readList(content: string): ListedInstance[] {
+  const { instances } = JSON.parse(content) as { instances: WireInstance[] };
+  const isInstance = (each?: WireInstance) => each?.id && each.host_id && each.weight > 0;
+  if (!Array.isArray(instances) || !instances.every(isInstance)) {
+    throw new Error("a file is no list of instances");
+  }
+  return instances.map(readInstance);
+}
