@@ -17,7 +17,7 @@ while (Console.ReadLine() is string line) {
 }
 
 async Task<object> Obey(Json given) {
-  var url = given["url"].Text;
+  var (url, sender) = (given["url"].Text, given["is_plain"].IsTrue ? plain : http);
   switch (given["do"].Text) {
     case "send":
       var request = Request(given["method"].Text ?? "GET", url, given["body"].Text);
@@ -26,7 +26,8 @@ async Task<object> Obey(Json given) {
           request.Content.Headers.Add(name, value.Text);
       }
       var timeout = given["timeout_ms"];
-      var (status, body) = await Send(request, timeout.IsNull ? 30000 : (int)timeout.Number);
+      var timeoutMs = timeout.IsNull ? 30000 : (int)timeout.Number;
+      var (status, body) = await Send(sender, request, timeoutMs);
       return new { status, body };
     case "start":
       stop = new();
@@ -36,7 +37,7 @@ async Task<object> Obey(Json given) {
       stop.SetResult();
       return await load;
     case "time":
-      var (sender, clock) = (given["is_plain"].IsTrue ? plain : http, Stopwatch.StartNew());
+      var clock = Stopwatch.StartNew();
       for (var left = given["count"].Number; left > 0; left--) await sender.GetStringAsync(url);
       return clock.Elapsed.TotalSeconds;
     default: throw new NotSupportedException(given.ToString());
@@ -47,14 +48,14 @@ HttpRequestMessage Request(string method, string url, string body) => new(new(me
   Content = string.IsNullOrEmpty(body) ? null : new ByteArrayContent(Encoding.UTF8.GetBytes(body)),
 };
 
-async Task<(int, string)> Send(HttpRequestMessage request, int timeoutMs) {
+async Task<(int, string)> Send(HttpClient sender, HttpRequestMessage request, int timeoutMs) {
   using var limit = new CancellationTokenSource(timeoutMs);
-  using var answer = await http.SendAsync(request, limit.Token);
+  using var answer = await sender.SendAsync(request, limit.Token);
   return ((int)answer.StatusCode, await answer.Content.ReadAsStringAsync());
 }
 
 async Task<string> FailureOf(HttpRequestMessage request) {
-  try { return await Send(request, 10000) is (not 200 and var status, _) ? $"{status}" : null; }
+  try { return await Send(http, request, 10000) is (not 200 and var code, _) ? $"{code}" : null; }
   catch (Exception error) { return $"{error.Message} {error.InnerException?.Message}"; }
 }
 

@@ -10,7 +10,9 @@ internal static partial class LibraryTest {
     ARedirectKeepsCookiesByName,
     AFailedRedirectRepeatsNoPost,
     AStreamIsSentOnce,
-    ADefaultPortMakesAnOrdinaryHost,
+    OnlyAnotherPortMakesAnOrdinaryHost,
+    ALocationLosesThePortOfTheInstance,
+    OnlyALostHostEndsAnAttempt,
     The129thNameEndsTheOldestLookup,
   ];
 
@@ -62,7 +64,7 @@ internal static partial class LibraryTest {
     Expect(server.Heads.Count == 3, "a text goes to both");
   }
 
-  private static async Task ADefaultPortMakesAnOrdinaryHost(GrapevineClient client) {
+  private static async Task OnlyAnotherPortMakesAnOrdinaryHost(GrapevineClient client) {
     var places = new List<string>();
     using var http = new HttpClient(new GrapevineHandler(client, new() {
       UseProxy = false,
@@ -72,9 +74,46 @@ internal static partial class LibraryTest {
       },
     }));
     await List(client, "bare", null);
-    await Throws<HttpRequestException>(() => http.GetAsync("http://bare:80/"));
+    await Throws<HttpRequestException>(() => http.GetAsync("http://bare:443/"));
+    await Throws<HttpRequestException>(() => http.GetAsync(new UriBuilder("http://bare/").Uri));
     await Throws<HttpRequestException>(() => http.GetAsync("https://bare/a:b"));
-    Expect(places is ["bare 80", "127.0.0.1 443"], string.Join(", ", places));
+    Expect(places is ["bare 443", "127.0.0.1 80", "127.0.0.1 443"], string.Join(", ", places));
+  }
+
+  private static async Task ALocationLosesThePortOfTheInstance(GrapevineClient client) {
+    var port = 1;
+    using var server = new Server(_ => $"201 Made\r\nLocation: http://made:{port}/a%2F?b");
+    await List(client, "made", server.Port);
+    using var http = new HttpClient(new GrapevineHandler(client));
+    async Task<string> Location() =>
+      (await http.GetAsync("http://made/")).Headers.Location.OriginalString;
+    Expect(await Location() == "http://made:1/a%2F?b", "another port stays");
+    port = server.Port;
+    Expect(await Location() == "http://made/a%2F?b", "its own port is removed");
+  }
+
+  private static async Task OnlyALostHostEndsAnAttempt(GrapevineClient client) {
+    using var listener = new TcpListener(IPAddress.Loopback, 0);
+    listener.Start();
+    var port = ((IPEndPoint)listener.LocalEndpoint).Port;
+    var instance = await client.RegisterAsync(new() { Name = "lost", Port = port });
+    await (await client.LookupAsync("lost")).WaitAsync();
+    var (silent, refused) = (SocketError.HostUnreachable, SocketError.ConnectionRefused);
+    var probes = new Queue<SocketError>([silent, refused, silent, silent]);
+    using var own = new TcpClient();
+    using var http = new HttpClient(new GrapevineHandler(client, new() {
+      ConnectCallback = async (context, token) => {
+        if (own.Connected) throw new SocketException((int)probes.Dequeue());
+        await own.ConnectAsync(IPAddress.Loopback, port, token);
+        return own.GetStream();
+      },
+    }));
+    var post = http.PostAsync("http://lost/", null);
+    using var held = await listener.AcceptSocketAsync();
+    await held.ReceiveAsync(new byte[1]);
+    await instance.CloseAsync();
+    await Throws<HttpRequestException>(() => post);
+    Expect(probes.Count == 0, "only two silences in a row end it");
   }
 
   private static async Task The129thNameEndsTheOldestLookup(GrapevineClient client) {

@@ -25,6 +25,8 @@ internal static partial class LibraryTest {
       WrongInputIsRefused, TlsNeedsAuthorityNameAndPurpose, ValuesBecomeValidJson,
       ALargeBodyGetsItsRefusal, CancellationEndsEveryCallToAStoppedDaemon,
       ClosingALookupTwiceKeepsItsEqual, ADroppedLookupIsCollected, ATimeoutEndsACallsFunction,
+      OffSavesNothing, ADamagedFileIsNoList, AFileHasAtMost16MiB, ARefusalDeletesTheFile,
+      AGetIsNotRepeatedAfter504,
     };
 #if NET
     if (arguments is not ["--standard"]) tests = [.. tests, .. HandlerTests()];

@@ -66,7 +66,7 @@ install_for_mono() {
     readme_block csharp 5 >caller-csharp.cs
     for name; do
         compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix,System.Net.Http \
-            "-out:$OUT/bin/$name.exe" "$name.cs"
+            "-out:$OUT/bin/$name.exe" "$name"*.cs
         program "$name" mono "$OUT/bin/$name.exe"
     done
     program server-csharp mono "$OUT/bin/server-csharp.exe" 127.0.0.1 0
@@ -79,6 +79,30 @@ dotnet_program() {
         "$DOTNET_ROOT/dotnet" "${@:2}"
 }
 
+# replaced OLD NEW: copies its input with that change, and fails if the input lacks OLD.
+replaced() {
+    local text
+    text=$(cat)
+    [[ $text == *"$1"* ]] || { echo "error: the README's server has no '$1'" >&2 && return 1; }
+    printf '%s\n' "${text/"$1"/"$2"}"
+}
+
+shop() {
+    local hello='app.MapGet("/", () => "hello");'
+    readme_block csharp 1 |
+        replaced 'Name = "web"' 'Name = Environment.GetEnvironmentVariable("SERVICE")' |
+        replaced "$hello" "$hello"' app.MapPost("/", new Orders(client).Handle);'
+}
+
+install_newest_adapter() {
+    local version=10.0.12
+    local runtime=$TOOLS/dotnet-runtime-$version
+    [[ -x $runtime/lib/dotnet/dotnet ]] || micromamba create --quiet --yes --prefix "$runtime" \
+        --override-channels --channel conda-forge "dotnet-runtime=$version"
+    DOTNET_ROOT=$runtime/lib/dotnet dotnet_program "other-adapter-dotnet-${version%%.*}" \
+        --roll-forward LatestMajor "$OUT/bin/adapter-dotnet.dll"
+}
+
 # The analyzers run in each of these builds.
 install_for_dotnet() {
     local name
@@ -86,18 +110,20 @@ install_for_dotnet() {
     readme_block csharp 1 >server-csharp.cs
     readme_block csharp 2 >caller-csharp.cs
     cp library/conformance/Adapter.cs adapter-dotnet.cs
+    shop >shop-dotnet.cs
+    cp library/conformance/Orders.cs shop-dotnet-orders.cs
     mkdir template
     echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net8.0</TargetFramework>
         <OutputType>Exe</OutputType><UseAppHost>false</UseAppHost>
         <ImplicitUsings>enable</ImplicitUsings></PropertyGroup></Project>' >template/app.csproj
     (cd template && dotnet add package Grapevine.Client --source "$OUTSIDE/feed")
-    for name in "$@" adapter-dotnet; do
+    for name in "$@" adapter-dotnet shop-dotnet; do
         mkdir -p "apps/$name"
-        mv "$name.cs" "apps/$name"
+        mv "$name"*.cs "apps/$name"
         cp template/app.csproj "apps/$name/$name.csproj"
         dotnet_program "$name" "$OUT/bin/$name.dll"
     done
-    sed -i 's/Microsoft.NET.Sdk/&.Web/' apps/server-csharp/*.csproj
+    sed -i 's/Microsoft.NET.Sdk/&.Web/' apps/{server-csharp,shop-dotnet}/*.csproj
     cp library/conformance/HandlerTest.cs apps/own-test
     # One solution, because each start of MSBuild takes seconds.
     dotnet new sln --name all --no-update-check
@@ -111,6 +137,7 @@ install_for_dotnet() {
     dotnet_program test-net "$OUT/bin/own-test.dll"
     dotnet_program test-standard "$OUT/standard/own-test.dll" --standard
     program own-test bash -c "$(printf '%q && %q' "$OUT/test-net" "$OUT/test-standard")"
+    install_newest_adapter
 }
 
 task_install() {
@@ -119,6 +146,7 @@ task_install() {
     mkdir -p "$OUT/bin"
     cp library/conformance/Driver.cs driver-csharp.cs
     cp library/conformance/LibraryTest.cs own-test.cs
+    cp library/conformance/SavedListsTest.cs own-test-lists.cs
     cp library/examples/Chat.cs chat.cs
     readme_block csharp 3 >readme-csharp.cs
     if has_dotnet; then install_for_dotnet "${names[@]}"; else install_for_mono "${names[@]}"; fi

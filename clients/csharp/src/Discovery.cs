@@ -27,6 +27,9 @@ namespace Grapevine {
     public Trust Trust { get; }
     public static bool IsWord(string text) => Regex.IsMatch(text, @"\A[!-~]+\z");
 
+    /// <summary>What decides which lists a client may see. It reads a token's file again.</summary>
+    public string[] Identity() => new[] { url, state, Overlay, At(url, tokenFile).Token };
+
     /// <summary>Reads the files again, and returns the URL and the token.</summary>
     public Target Find() {
       if (url != null) return At(url, tokenFile);
@@ -55,7 +58,7 @@ namespace Grapevine {
       Trust = Trust,
     };
 
-    private static string Variable(string name) =>
+    public static string Variable(string name) =>
       Environment.GetEnvironmentVariable(name) is string text && text != "" ? text : null;
 
     private static string ReadToken(string path) {

@@ -8,8 +8,9 @@ using System.Threading;
 using System.Threading.Tasks;
 
 namespace Grapevine {
-  /// <summary>Lets an HttpClient call services by name, as in http://web/orders. A host without
-  /// dot and port, other than localhost, is a service. Other URLs pass unchanged.</summary>
+  /// <summary>Lets an HttpClient call services by name, as in http://web/orders. A host without a
+  /// dot, other than localhost, is a service if its port is the default of the scheme. Other URLs
+  /// pass unchanged.</summary>
   public sealed class GrapevineHandler : HttpMessageHandler {
     private readonly LookupTable lookups;
     private readonly SocketsHttpHandler settings;
@@ -41,16 +42,9 @@ namespace Grapevine {
       base.Dispose(disposing);
     }
 
-    private static bool IsService(Uri uri) {
-      if (uri is not { IsAbsoluteUri: true, IsDefaultPort: true, Host: not "localhost" })
-        return false;
-      if (uri.Scheme is not ("http" or "https") || uri.Host.AsSpan().ContainsAny('.', ':'))
-        return false;
-      // Uri hides a port that is the default of its scheme.
-      var rest = uri.OriginalString.AsSpan().TrimStart()[(uri.Scheme.Length + "://".Length)..];
-      var authority = rest.IndexOfAny("/?#") is var end and >= 0 ? rest[..end] : rest;
-      return authority.LastIndexOf(':') <= authority.LastIndexOf('@');
-    }
+    private static bool IsService(Uri uri) =>
+      uri is { IsAbsoluteUri: true, IsDefaultPort: true, Host: not "localhost" }
+      && uri.Scheme is "http" or "https" && !uri.Host.AsSpan().ContainsAny('.', ':');
 
     // Each redirect is a call of its own. If .NET followed it, a failure to connect to its target
     // would look as if the first request had not been sent.
@@ -90,20 +84,18 @@ namespace Grapevine {
     private Task<HttpResponseMessage> CallService(
       ServiceList list, HttpRequestMessage request, bool isIdempotent, CancellationToken token) {
       var isFirst = true;
-      // A write may be repeated, but two attempts of it must not overlap.
-      var isWrite = request.Method == HttpMethod.Put || request.Method == HttpMethod.Delete;
-      var repeat = isWrite ? Repeat.Unanswered : Repeat.Unlisted;
-      var call = new Call<HttpResponseMessage>(list, (instance, end) => {
+      var call = new Call<HttpResponseMessage>(list, next => {
         // .NET silently repeats a request without content up to three times, even a POST. Empty
         // content prevents that, but adds Content-Length, which a first GET should not have.
         var mayRepeat = isFirst && isIdempotent;
         var content = request.Content ?? (mayRepeat ? null : new ByteArrayContent([]));
-        // Attempts can overlap, so only the first can use the caller's message.
+        // An attempt may leave headers in its message, so only the first uses the caller's.
         var needsCopy = !isFirst || content != request.Content || AllowsHttp3(request);
         isFirst = false;
-        return instances.Reserve(instance).Send(needsCopy ? Copy(request, content) : request,
-          mayResend: mayRepeat && list.Balancer.Count == 1, end);
-      }, isIdempotent ? repeat : Repeat.Unsent);
+        return instances.Reserve(next.Instance).Attempt(list, next.Key,
+          needsCopy ? Copy(request, content) : request,
+          mayResend: mayRepeat && list.Balancer.Count == 1, token);
+      }, isIdempotent);
       return call.Run(Deadline.Never(token), token);
     }
 

@@ -11,17 +11,17 @@ namespace Grapevine {
     private const int IdleConnectionsMax = 8;
     private readonly CancellationTokenSource life = new CancellationTokenSource();
     private readonly Stack<Connection> idle = new Stack<Connection>(); // Also guards target.
-    private readonly Discovery discovery;
     private Target target;
     private string overlay;
 
     public Http(ClientOptions options) {
-      discovery = new Discovery(options);
-      (overlay, TimeoutMs) = (discovery.Overlay, Support.Ms(options.Timeout).Value);
+      Discovery = new Discovery(options);
+      (overlay, TimeoutMs) = (Discovery.Overlay, Support.Ms(options.Timeout).Value);
       if (TimeoutMs <= 0 || TimeoutMs > 1 << 30)
         throw new ArgumentException("the timeout must be above 0, and at most 12 days");
     }
 
+    public Discovery Discovery { get; }
     public long TimeoutMs { get; }
     public CancellationToken Life => life.Token;
     public Deadline NewDeadline(CancellationToken token) => new Deadline(TimeoutMs, token);
@@ -42,7 +42,7 @@ namespace Grapevine {
       var hasNewToken = false;
       for (var failures = 0; ; failures++) {
         try { return await Once(method, path, body, deadline.Plus(extraMs)); }
-        catch (GrapevineException error) {
+        catch (GrapevineException error) when (!Support.IsInDoubt(error)) {
           var status = Support.StatusOf(error);
           if (status == 0 || status == 401) Reset();
           var mayRepeat = status == 0
@@ -78,8 +78,10 @@ namespace Grapevine {
           if (status < 300 && read != null) return await read(connection, limit);
           var answer = await ReadAnswer(connection);
           isComplete = true;
-          return status < 300 ? answer
-            : throw new RefusedException(status, answer, connection.Header("retry-after"));
+          if (status < 300) return answer;
+          var refused = new RefusedException(status, answer, connection.Header("retry-after"));
+          if (status != 504) throw refused;
+          throw new UnavailableException(refused.Message) { WasSent = true, IsInDoubt = true };
         }
       }
       catch (Exception error) when (!(error is GrapevineException)) {
@@ -104,7 +106,7 @@ namespace Grapevine {
     private Connection CheckOut() {
       lock (idle) {
         while (idle.Count > 0 && !idle.Peek().IsReusable) idle.Pop().Dispose();
-        target = target ?? discovery.Find();
+        target = target ?? Discovery.Find();
         return idle.Count > 0 ? idle.Pop() : new Connection(target);
       }
     }

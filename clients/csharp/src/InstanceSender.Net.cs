@@ -20,6 +20,7 @@ namespace Grapevine {
     private readonly SocketsHttpHandler settings;
     private readonly Instance instance;
     private readonly HttpMessageInvoker client;
+    private readonly HostProbe probe;
     private int users;
 
     public InstanceSender(SocketsHttpHandler settings, Instance instance) {
@@ -31,6 +32,7 @@ namespace Grapevine {
       copy.UseProxy = copy.AllowAutoRedirect = false;
       copy.ConnectCallback = Connect;
       client = new(copy);
+      probe = new(Open);
     }
 
     public bool IsIdle => Volatile.Read(ref users) == 0;
@@ -38,18 +40,41 @@ namespace Grapevine {
 
     public void Dispose() => client.Dispose(); // Answers that have begun can still be read.
 
-    /// <summary>It is not idle until the next Send has ended.</summary>
+    /// <summary>It is not idle until the next Attempt has ended.</summary>
     public void Reserve(long use) {
       Interlocked.Increment(ref users);
       LastUse = use;
     }
 
-    public async Task<HttpResponseMessage> Send(
+    /// <summary>An instance that has left the list may be draining, so its attempt ends early only
+    /// if its host is lost. The key is that of the instance in the list.</summary>
+    public async Task<HttpResponseMessage> Attempt(ServiceList list, string key,
+      HttpRequestMessage request, bool mayResend, CancellationToken token) {
+      using var end = CancellationTokenSource.CreateLinkedTokenSource(token);
+      var sending = Send(request, mayResend, end.Token);
+      var isLost = false;
+      while (!sending.IsCompleted && !isLost) {
+        var changed = list.Watch.NextChange(() => false); // First, so that no change is missed.
+        var verdict = list.Balancer.Has(key) ? null
+          : probe.IsLost(PortFor(request.RequestUri.Port), list.Session.Report);
+        await Task.WhenAny(sending, verdict ?? changed).ConfigureAwait(false);
+        isLost = verdict is { IsCompleted: true, Result: true };
+      }
+      if (isLost) end.Cancel();
+      try { return await sending.ConfigureAwait(false); }
+      catch (OperationCanceledException) when (isLost && !token.IsCancellationRequested) {
+        throw new NoAnswerException(
+          new HttpRequestException($"the host of {instance.Authority} is lost"));
+      }
+    }
+
+    private async Task<HttpResponseMessage> Send(
       HttpRequestMessage request, bool mayResend, CancellationToken token) {
       try {
         for (; ; mayResend = false) {
           try {
             var answer = await client.SendAsync(request, token).ConfigureAwait(false);
+            RemovePort(request.RequestUri, answer);
             return answer.StatusCode != HttpStatusCode.ServiceUnavailable ? answer
               : throw new NoAnswerException { Refusal = answer };
           }
@@ -62,6 +87,17 @@ namespace Grapevine {
       catch (Exception error) when (IsOfConnecting(error)) { throw new NotSentException(error); }
       finally { Interlocked.Decrement(ref users); }
     }
+
+    // A server such as nginx builds a Location from the name of the service and its own port.
+    private void RemovePort(Uri origin, HttpResponseMessage answer) {
+      if (answer.Headers.Location is not Uri place || !Uri.TryCreate(origin, place, out var target))
+        return;
+      if (target.Host == origin.Host && target.Port == instance.Port && !target.IsDefaultPort)
+        answer.Headers.Location = new(target.GetComponents(
+          UriComponents.AbsoluteUri & ~UriComponents.Port, UriFormat.UriEscaped));
+    }
+
+    private int PortFor(int ofScheme) => instance.Port == 0 ? ofScheme : instance.Port;
 
     private static bool IsOfConnecting(Exception error) =>
       error is OperationCanceledException { InnerException: TimeoutException } // ConnectTimeout.
@@ -77,19 +113,22 @@ namespace Grapevine {
     private async ValueTask<Stream> Connect(
       SocketsHttpConnectionContext context, CancellationToken token) {
       connected.AddOrUpdate(context.InitialRequestMessage, null);
-      var port = instance.Port == 0 ? context.DnsEndPoint.Port : instance.Port;
-      if (settings.ConnectCallback != null) context = await ContextAt(port).ConfigureAwait(false);
       using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
       if (settings.ConnectTimeout == Timeout.InfiniteTimeSpan) limit.CancelAfter(ConnectMsMax);
       try {
-        return settings.ConnectCallback == null
-          ? await OpenSocket(port, limit.Token).ConfigureAwait(false)
-          : await settings.ConnectCallback(context, limit.Token).ConfigureAwait(false);
+        return await Open(PortFor(context.DnsEndPoint.Port), limit.Token).ConfigureAwait(false);
       }
       catch (OperationCanceledException) {
         token.ThrowIfCancellationRequested();
         throw new SocketException((int)SocketError.TimedOut);
       }
+    }
+
+    private async Task<Stream> Open(int port, CancellationToken token) {
+      if (settings.ConnectCallback == null)
+        return await OpenSocket(port, token).ConfigureAwait(false);
+      var context = await ContextAt(port).ConfigureAwait(false);
+      return await settings.ConnectCallback(context, token).ConfigureAwait(false);
     }
 
     private async Task<Stream> OpenSocket(int port, CancellationToken token) {

@@ -54,10 +54,9 @@ namespace Grapevine {
         : list.Session.Http.NewDeadline(token);
       await list.Require(this, deadline).ConfigureAwait(false);
       using (var limit = new CancellationTokenSource()) {
-        Func<Instance, CancellationToken, Task<T>> attempt = // Puts every failure into the task.
-          async (instance, end) => await send(instance, end).ConfigureAwait(false);
-        var repeat = isIdempotent ? Repeat.Unanswered : Repeat.Unsent;
-        var call = new Call<T>(list, attempt, repeat).Run(deadline, limit.Token);
+        var end = limit.Token;
+        var call = new Call<T>(list, next => send(next.Instance, end), isIdempotent)
+          .Run(deadline, end);
         try {
           if (await deadline.Wait(call).ConfigureAwait(false)) return call.Result;
           throw new TimeoutException($"the service '{list.Service}' has not answered in time");

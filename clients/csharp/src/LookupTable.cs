@@ -13,9 +13,13 @@ namespace Grapevine {
     // and a new one would have no list while the daemon is away.
     private readonly Dictionary<string, ServiceList> recent = new Dictionary<string, ServiceList>();
     private readonly Session session;
+    private readonly ListFolder folder;
     private long uses;
 
-    public LookupTable(Session session) { this.session = session; }
+    public LookupTable(Session session) {
+      this.session = session;
+      folder = new ListFolder(session);
+    }
 
     public async Task<Lookup> Open(string name, IEnumerable<string> tags, CancellationToken token) {
       token.ThrowIfCancellationRequested();
@@ -23,8 +27,10 @@ namespace Grapevine {
       var list = Acquire(name, tags?.Distinct().OrderBy(tag => tag, StringComparer.Ordinal));
       try {
         Func<bool> isDone = () => list.IsKnown || list.Error != null || session.Id == null;
-        if (!list.IsKnown && await deadline.Wait(list.Adding).ConfigureAwait(false))
+        if (!list.IsKnown) {
+          await deadline.Wait(Task.WhenAny(list.Adding, list.Known)).ConfigureAwait(false);
           await list.Watch.Until(isDone, deadline).ConfigureAwait(false);
+        }
         if (list.Error != null) throw list.Error;
         return new Lookup(this, list);
       }
@@ -60,8 +66,9 @@ namespace Grapevine {
       var key = Json.Write(wanted);
       lock (lists) {
         if (!lists.TryGetValue(key, out var list) || list.Error != null) {
-          lists[key] = list = new ServiceList(wanted) { Key = key };
+          lists[key] = list = new ServiceList(wanted, new SavedList(folder, key)) { Key = key };
           list.Adding = session.BeginAdding(list);
+          list.TakeSavedLater();
         }
         list.Users++;
         return list;

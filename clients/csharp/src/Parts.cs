@@ -48,7 +48,8 @@ namespace Grapevine {
     internal virtual bool Prepare() => true;
     internal virtual void Accept(Json answer) { }
     internal virtual void Deliver(Json item) { }
-    internal void End(Exception reason) => Watch.Update(() => ending = Error ?? reason);
+    internal virtual void StreamFailed(Exception reason) { }
+    internal virtual void End(Exception reason) => Watch.Update(() => ending = Error ?? reason);
 
     internal Task Until(Func<bool> isDone, CancellationToken token) => Task.Run(async () => {
       await Watch.Until(() => Error != null || isDone(), Deadline.Never(token));
@@ -233,7 +234,7 @@ namespace Grapevine {
         var body = new { drain = true, wait_ms = deadline.LeftMs };
         try { return await Session.Http.Once("POST", path, body, deadline.Plus(AnswerMs)); }
         catch (GrapevineException error) {
-          if (!Support.HasStatus(error, 0, 503)) throw;
+          if (!Support.HasStatus(error, 0, 503) || Support.IsInDoubt(error)) throw;
           Session.Http.Reset();
           await deadline.Pause(Support.PauseMs(failures));
           if (deadline.IsOver) throw;

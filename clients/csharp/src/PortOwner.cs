@@ -5,15 +5,11 @@ using System.Linq;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
-using System.Text;
 
 namespace Grapevine {
   /// <summary>Keeps a daemon's token from another user's program that has taken its port.</summary>
   internal static class PortOwner {
     private const string Listening = "0A";
-    // From linux/stat.h. Unlike that of stat, this layout is the same on all processors.
-    private const int WorkingFolder = -100, UserMask = 8, StatusBytes = 256, UserOffset = 20;
     private static readonly string[] Tables = { "/proc/net/tcp", "/proc/net/tcp6" };
 
     /// <summary>Throws an IOException if the token of this file must not go to the peer.</summary>
@@ -24,7 +20,7 @@ namespace Grapevine {
       var peer = (IPEndPoint)socket.RemoteEndPoint;
       var address = Plain(peer.Address);
       foreach (var user in Users(address, peer.Port, ((IPEndPoint)socket.LocalEndPoint).Port)) {
-        if (user == 0 || user == geteuid() || !IsLocal(address) || user == OwnerOf(store)) continue;
+        if (user == 0 || user == Libc.User || !IsLocal(address) || user == OwnerOf(store)) continue;
         throw new IOException($"port {peer.Port} belongs to user {user}, but the daemon to user "
           + $"{OwnerOf(store)}, so the token was not sent; end that program and start the daemon");
       }
@@ -56,22 +52,12 @@ namespace Grapevine {
         .SelectMany(each => each.GetIPProperties().UnicastAddresses)
         .Any(each => Plain(each.Address).Equals(address));
 
-    // .NET has no call for the owner of a file.
     private static uint OwnerOf(string path) {
-      var status = new byte[StatusBytes];
-      var unknown = $"cannot read the owner of {path}; use the daemon's socket, or GRAPEVINE_TOKEN";
-      try {
-        if (statx(WorkingFolder, Encoding.UTF8.GetBytes(path + "\0"), 0, UserMask, status) != 0)
-          throw new IOException(unknown);
+      try { return Libc.OwnerOf(path); }
+      catch (IOException error) {
+        throw new IOException(
+          $"cannot read the owner of {path}; use the daemon's socket, or GRAPEVINE_TOKEN", error);
       }
-      catch (EntryPointNotFoundException error) { throw new IOException(unknown, error); }
-      return BitConverter.ToUInt32(status, UserOffset);
     }
-
-    [DllImport("libc")]
-    private static extern uint geteuid();
-
-    [DllImport("libc")]
-    private static extern int statx(int folder, byte[] path, int flags, int mask, [Out] byte[] to);
   }
 }

@@ -20,14 +20,24 @@ namespace Grapevine {
 
   /// <summary>The part that equal lookups share.</summary>
   internal sealed class ServiceList : Part {
+    private const int FirstListMs = 1000;
+    private readonly TaskCompletionSource<bool> known =
+      new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SavedList saved;
+    private readonly object changing = new object(); // The saved list must not follow the daemon's.
+    private bool hasReadSaved, isFromDaemon;
     private volatile Snapshot current = new Snapshot(Array.Empty<Instance>(), null);
     private long reportedSilence; // When the silence of the last warning began.
 
-    public ServiceList(Dictionary<string, object> wanted) : base("lookups") { Wanted = wanted; }
+    public ServiceList(Dictionary<string, object> wanted, SavedList saved) : base("lookups") {
+      Wanted = wanted;
+      this.saved = saved;
+    }
 
     public string Service => (string)Wanted["name"];
     public Snapshot Current => current;
     public bool IsKnown => current.Source != null;
+    public Task Known => known.Task;
     public Balancer Balancer { get; } = new Balancer(new Random());
     public HashSet<Lookup> Listeners { get; } = new HashSet<Lookup>();
 
@@ -39,6 +49,7 @@ namespace Grapevine {
 
     /// <summary>The current list. Warns once in each silence that it is stale.</summary>
     public Snapshot Use() {
+      saved.NoteUse();
       var list = current;
       if (list.Source == null || !list.IsStale || Error != null) return list;
       var silence = list.Source.HeardAtMs;
@@ -61,20 +72,56 @@ namespace Grapevine {
     public UnavailableException Stale() => new UnavailableException(
       $"the list of '{Service}' is stale, because the daemon is away or silent");
 
+    /// <summary>Takes the saved list if the daemon sends none within a second.</summary>
+    public void TakeSavedLater() =>
+      Task.Delay(FirstListMs).ContinueWith(_ => TakeSaved(), TaskScheduler.Default);
+
     internal override void Deliver(Json item) {
       if (item["type"].Text != "instances") return;
-      var found = current.Available.Where(each => !item["is_whole"].IsTrue)
-        .ToDictionary(each => each.Key);
-      foreach (var key in item["removed"].Items) found.Remove(key.Text);
-      foreach (var each in item["changed"].Map(data => new Instance { Data = data }))
-        found[each.Key] = each;
-      var sorted = found.OrderBy(each => each.Key, StringComparer.Ordinal);
-      var next = new Snapshot(sorted.Select(each => each.Value).ToArray(), Session.Heartbeat);
+      lock (changing) {
+        var found = current.Available.Where(each => isFromDaemon && !item["is_whole"].IsTrue)
+          .ToDictionary(each => each.Key);
+        isFromDaemon = true;
+        foreach (var key in item["removed"].Items) found.Remove(key.Text);
+        foreach (var each in item["changed"].Map(data => new Instance { Data = data }))
+          found[each.Key] = each;
+        var sorted = found.OrderBy(each => each.Key, StringComparer.Ordinal);
+        var next = new Snapshot(sorted.Select(each => each.Value).ToArray(), Session.Heartbeat);
+        // This is first, because a short program may end as soon as it has the list.
+        saved.Save(next.Available);
+        Publish(next);
+      }
+    }
+
+    internal override void StreamFailed(Exception reason) {
+      if (Support.HasStatus(reason, 401, 403)) saved.Delete();
+      else if (!Support.HasStatus(reason, 400)) TakeSaved();
+    }
+
+    internal override void End(Exception reason) {
+      if (reason is RefusedException) saved.Delete();
+      base.End(reason);
+    }
+
+    private void TakeSaved() {
+      lock (changing) {
+        if (IsKnown || Error != null || hasReadSaved) return;
+        hasReadSaved = true;
+        var instances = saved.Load();
+        if (instances.Length == 0) return;
+        var source = new Heartbeat(0);
+        source.End(); // No stream updates this list, so it is stale.
+        Publish(new Snapshot(instances, source));
+      }
+    }
+
+    private void Publish(Snapshot next) {
       Balancer.Update(next.Chosen);
       Watch.Update(() => {
         current = next;
         foreach (var lookup in Listeners) lookup.Notify();
       });
+      known.TrySetResult(true);
     }
   }
 }

@@ -9,11 +9,13 @@ namespace Grapevine {
   /// <summary>The one stream of a client. It is restored with its parts after failures.</summary>
   internal sealed class Session {
     private const int SilenceMsMax = 45000; // Three heartbeats of the oldest daemons.
+    private const int FirstAttemptMs = 2000; // A working daemon answers within this time.
     private const int LineBytesMax = 64 << 20;
     private static readonly int[] CleanCodes = { 0, 130, 143 }; // Also after SIGINT and SIGTERM.
     private readonly PartsByName parts = new PartsByName();
-    private readonly Watch watch = new Watch(); // Guards the next four.
+    private readonly Watch watch = new Watch(); // Guards the next five.
     private Task running;
+    private Deadline firstAttempt; // How long parts wait for the first attempt to open the stream.
     private Exception failure;
     private bool isReady;
     private int lateParts; // Their callers have stopped waiting for the daemon.
@@ -30,7 +32,8 @@ namespace Grapevine {
     public bool HasWaitingParts => hasPartsWithoutStream || lateParts > 0;
 
     public async Task Ready(Deadline deadline) {
-      await Start(deadline);
+      Start();
+      await AwaitAttempt(deadline);
       if (!await watch.Until(() => (isReady && lateParts == 0) || isClosed, deadline))
         throw new UnavailableException("not connected", failure);
       if (isClosed) throw Support.Closed();
@@ -51,11 +54,13 @@ namespace Grapevine {
       (part.Session, part.Name) = (this, $"{Interlocked.Increment(ref partCount)}");
       return Task.Run(async () => {
         try {
-          await Start(Deadline.Never(CancellationToken.None));
+          Start();
+          await AwaitAttempt(firstAttempt);
           await Change(async () => {
             if (isClosed || part.Error != null) throw Support.Closed();
             await Put(parts[part.Name] = part);
             hasPartsWithoutStream = Id == null;
+            if (failure != null) part.StreamFailed(failure);
           });
         }
         catch (Exception error) { part.End(error); }
@@ -99,9 +104,16 @@ namespace Grapevine {
       Http.Dispose(); // Not within the change: it can run the application's continuations.
     }
 
+    private void Start() {
+      lock (watch) {
+        if (running != null) return;
+        firstAttempt = new Deadline(FirstAttemptMs, CancellationToken.None);
+        running = Task.Run(Run, CancellationToken.None);
+      }
+    }
+
     // Waits for the first attempt to open the stream.
-    private async Task Start(Deadline deadline) {
-      lock (watch) running = running ?? Task.Run(Run, CancellationToken.None);
+    private async Task AwaitAttempt(Deadline deadline) {
       Exception last = null;
       await watch.Until(() => (last = failure) != null || isReady || isClosed, deadline);
       if (isClosed) throw Support.Closed();
@@ -165,6 +177,7 @@ namespace Grapevine {
       Heartbeat?.End();
       stream?.Dispose();
       if (!isClosed && error.Message != failure?.Message) Report(error);
+      foreach (var part in parts.Values) part.StreamFailed(error);
       watch.Update(() => { Id = null; isReady = false; failure = error; });
       // A lookup waits for its first list only while there is a stream.
       foreach (var list in parts.Values.OfType<ServiceList>()) list.Watch.Update(() => { });

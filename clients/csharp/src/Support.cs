@@ -32,6 +32,7 @@ namespace Grapevine {
       : base(cause == null ? reason : $"{reason}: {cause.Message}", cause) { }
 
     public bool WasSent { get; internal set; }
+    internal bool IsInDoubt { get; set; } // The daemon has answered 504.
   }
 
   /// <summary>The daemon's current list of the service is empty.</summary>
@@ -61,6 +62,8 @@ namespace Grapevine {
     public static int StatusOf(Exception error) => (error as RefusedException)?.Status ?? 0;
     public static bool HasStatus(Exception error, params int[] all) =>
       Array.IndexOf(all, StatusOf(error)) >= 0;
+    public static bool IsInDoubt(Exception error) =>
+      (error as UnavailableException)?.IsInDoubt == true;
     public static Exception Closed() => new ObjectDisposedException(null, "it is closed");
   }
 
