@@ -29,7 +29,10 @@ import java.util.concurrent.TimeUnit;
 public final class AdapterDriver {
   // On a busy machine the default executor starts hundreds of threads, and never catches up.
   private final HttpClient plain =
-      HttpClient.newBuilder().executor(Executors.newFixedThreadPool(2)).build();
+      HttpClient.newBuilder()
+          .executor(Executors.newFixedThreadPool(2))
+          .followRedirects(HttpClient.Redirect.NORMAL)
+          .build();
   private final HttpClient http = new ServiceHttpClient(new Client(), plain);
   private final ExecutorService callers = Executors.newCachedThreadPool();
   private final Semaphore freeCallers = new Semaphore(8);
@@ -50,12 +53,15 @@ public final class AdapterDriver {
 
   private Object obey(Json line) throws Exception {
     URI url = URI.create(line.text("url"));
+    HttpClient client = line.is("is_plain") ? plain : http;
     return switch (line.text("do")) {
       case "send" ->
-          sentCount++ % 3 == 0 ? sendAsync(request(url, line)).get() : send(request(url, line));
+          sentCount++ % 3 == 0
+              ? sendAsync(client, request(url, line)).get()
+              : send(client, request(url, line));
       case "start" -> start(url, line.number("rate"));
       case "stop" -> stop();
-      case "time" -> time(line.is("is_plain") ? plain : http, url, line.number("count"));
+      case "time" -> time(client, url, line.number("count"));
       default -> throw new IllegalStateException(line.text("do"));
     };
   }
@@ -70,16 +76,16 @@ public final class AdapterDriver {
     return request.method(line.text("method"), BodyPublishers.ofString(line.text("body"))).build();
   }
 
-  private Object send(HttpRequest request) {
+  private static Object send(HttpClient client, HttpRequest request) {
     try {
-      return describe(http.send(request, BodyHandlers.ofString()), null);
+      return describe(client.send(request, BodyHandlers.ofString()), null);
     } catch (IOException | InterruptedException failure) {
       return describe(null, failure);
     }
   }
 
-  private CompletableFuture<Object> sendAsync(HttpRequest request) {
-    return http.sendAsync(request, BodyHandlers.ofString()).handle(AdapterDriver::describe);
+  private static CompletableFuture<Object> sendAsync(HttpClient client, HttpRequest request) {
+    return client.sendAsync(request, BodyHandlers.ofString()).handle(AdapterDriver::describe);
   }
 
   private static Object describe(HttpResponse<String> response, Throwable failure) {
@@ -102,10 +108,10 @@ public final class AdapterDriver {
     if (isPost) request.POST(BodyPublishers.ofString(UUID.randomUUID().toString()));
     CompletableFuture<Object> answer;
     if (number % 3 != 0 && freeCallers.tryAcquire()) {
-      answer = CompletableFuture.supplyAsync(() -> send(request.build()), callers);
+      answer = CompletableFuture.supplyAsync(() -> send(http, request.build()), callers);
       answer.thenRun(freeCallers::release);
     } else {
-      answer = sendAsync(request.build());
+      answer = sendAsync(http, request.build());
     }
     (isPost ? posts : gets).add(answer);
   }

@@ -9,8 +9,10 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.CookieManager;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ProxySelector;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -18,10 +20,12 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpResponse.BodySubscribers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** What only the adapter of Java's HttpClient has. */
@@ -59,7 +63,9 @@ final class AdapterTest {
       test.aPostIsNotRepeatedAfterItsRedirectFails();
       test.onlyReplayableBodiesAreRepeated();
       test.onlyBufferedAnswersAreRepeated();
-      test.aSecondAttemptEndsTheWaitForARemovedInstance();
+      test.aLocationLosesThePortOfTheInstance();
+      test.aRefusedProbeLetsTheAttemptGoOn();
+      test.aLostHostEndsTheAttempt();
       test.cancellationClosesTheConnection();
       test.httpsIsRefused();
     } finally {
@@ -144,14 +150,58 @@ final class AdapterTest {
     LibraryTest.expect(1, arrivals.get());
   }
 
-  private void aSecondAttemptEndsTheWaitForARemovedInstance() throws Exception {
-    HttpHandler silent =
-        exchange -> {
-          register(1);
-          instances.get(0).close();
-        };
-    LibraryTest.expect("ok", send(service(1, silent, OK)).body());
-    LibraryTest.expect(false, Thread.interrupted());
+  private void aLocationLosesThePortOfTheInstance() throws Exception {
+    int port = server.getAddress().getPort();
+    HttpHandler created =
+        exchange -> redirect(201, "http://" + name() + ":" + port + "/a?b").handle(exchange);
+    HttpHandler other = exchange -> redirect(201, "http://" + name() + ":1/").handle(exchange);
+    var request = service(1, created, other);
+    var response = send(request, head -> BodySubscribers.replacing(head.headers()));
+    LibraryTest.expect(List.of("http://" + name() + "/a?b"), response.body().allValues("Location"));
+    LibraryTest.expect(response.body(), response.headers());
+    LibraryTest.expect(
+        List.of("http://" + name() + ":1/"), send(request).headers().allValues("Location"));
+  }
+
+  private void aRefusedProbeLetsTheAttemptGoOn() throws Exception {
+    var request = service(0, OK, OK);
+    var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+    var instance = client.register(new Service(name()).port(listener.getLocalPort()));
+    client.lookup(name()).await(1, Duration.ofSeconds(40));
+    var answer = new FutureTask<>(() -> send(request).body());
+    new Thread(answer).start();
+    try (var connection = listener.accept()) {
+      listener.close();
+      register(0);
+      instance.close();
+      Thread.sleep(1500); // The second probe is after one second.
+      connection
+          .getOutputStream()
+          .write("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nslow".getBytes());
+      LibraryTest.expect("slow", answer.get());
+    }
+    LibraryTest.expect(0, arrivals.get());
+  }
+
+  private void aLostHostEndsTheAttempt() throws Exception {
+    var request = service(0, OK, OK).DELETE();
+    try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        var first = new Socket();
+        var second = new Socket()) {
+      var instance = client.register(new Service(name()).port(listener.getLocalPort()));
+      client.lookup(name()).await(1, Duration.ofSeconds(40));
+      var answer = new FutureTask<>(() -> send(request).body() + " " + Thread.interrupted());
+      new Thread(answer).start();
+      try (var connection = listener.accept()) {
+        connection.getInputStream().read();
+        // With a full backlog, Linux answers no further connection.
+        first.connect(listener.getLocalSocketAddress());
+        second.connect(listener.getLocalSocketAddress());
+        register(0);
+        instance.close();
+        LibraryTest.expect("ok false", answer.get());
+      }
+    }
   }
 
   private void cancellationClosesTheConnection() throws Exception {

@@ -40,6 +40,7 @@ public final class LibraryTest {
       HungDaemonTest.run(group);
       tlsChecksTheHostName(state);
       jsonKeepsItsTypesAndRefusesWhatIsWrong();
+      SavedListsTest.run(state);
       AdapterTest.run(group.client(0), false);
       AdapterTest.run(group.client(0), true);
     }
@@ -65,6 +66,7 @@ public final class LibraryTest {
     var client = new Client(options);
     var events = client.subscribe("t");
     client.register(new Service("web"));
+    client.lookup("web");
     client.publish("t", "x");
     events.next(LONG).orElseThrow();
     client.close();

@@ -17,7 +17,36 @@ formatter() {
     find . -name '*.java' -exec java "$QUICK" -jar "$jar" "$@" {} +
 }
 
-task_missing() { absent javac mvn; }
+is_everything() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
+
+# replaced OLD NEW: copies its input with that change, and fails if the input lacks OLD.
+replaced() {
+    local text
+    text=$(cat)
+    [[ $text == *"$1"* ]] || { echo "error: the README's server has no '$1'" >&2 && return 1; }
+    printf '%s\n' "${text/"$1"/"$2"}"
+}
+
+shop() {
+    readme_block java 1 | replaced 'class Server' 'class Shop' |
+        replaced 'new Service("web")' 'new Service(System.getenv("SERVICE"))' |
+        replaced 'server.createContext(' 'var orders = new Orders(client); server.createContext(' |
+        replaced 'exchange.sendResponseHeaders(200, 0);' '' |
+        replaced 'exchange.getResponseBody().write("hello".getBytes());' 'orders.handle(exchange);'
+}
+
+install_newest_adapter() {
+    local version=25.0.2
+    local jdk=$TOOLS/openjdk-$version
+    [[ -x $jdk/bin/java ]] || micromamba create --quiet --yes --prefix "$jdk" \
+        --override-channels --channel conda-forge "openjdk=$version"
+    program "other-adapter-java-${version%%.*}" "$jdk/bin/java" -cp "$OUT/*:$OUT/classes" AdapterDriver
+}
+
+task_missing() {
+    absent javac mvn
+    if is_everything; then absent micromamba; fi
+}
 
 task_format() { formatter --replace; }
 
@@ -43,6 +72,7 @@ task_install() {
     readme_block java 1 >conformance/Server.java
     readme_block java 2 >conformance/Caller.java
     readme_block java 3 >conformance/Hello.java
+    shop >conformance/Shop.java
     maven --file conformance "$PLUGINS:maven-compiler-plugin:3.13.0:compile"
     cp -r conformance/target/classes "$OUT"
     # Under this name, a jar that does not name its module would be the module "library".
@@ -51,8 +81,10 @@ task_install() {
     program readme-java java -p "$OUT/library.jar" --add-modules grapevine.client \
         -cp "$OUT/classes" Hello
     program server-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Server
+    program shop-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Shop
     program caller-java java "$QUICK" -cp "$OUT/library.jar:$OUT/classes" Caller
     program adapter-java java -cp "$OUT/*:$OUT/classes" AdapterDriver
     program own-test java "$QUICK" -cp "$OUT/*:$OUT/classes" LibraryTest
     program chat java -cp "$OUT/*:$OUT/classes" Chat
+    if is_everything; then install_newest_adapter; fi
 }

@@ -3,6 +3,7 @@ package grapevine;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
@@ -26,6 +27,11 @@ final class Deadline {
   void release() {
     timers.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
     if (timers.getQueue().isEmpty()) Session.join(thread);
+  }
+
+  /** Cancel the result when it is not needed any more, because it keeps the thread. */
+  Future<?> after(Duration time, Runnable action) {
+    return timers.schedule(action, time.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   <T> T within(Duration time, Closeable connection, Io<T> work) throws IOException {

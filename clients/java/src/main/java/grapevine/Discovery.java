@@ -31,6 +31,14 @@ final class Discovery {
         name, given.containsKey("STATE") ? "" : variable("GRAPEVINE_" + name));
   }
 
+  /** What decides which lists a client may see. A token's file is read again each time. */
+  List<String> identity() {
+    String token = setting("TOKEN");
+    String file = setting("TOKEN_FILE");
+    if (token.isEmpty() && !file.isEmpty()) token = readToken(Path.of(file));
+    return List.of(setting("URL"), setting("STATE"), setting("OVERLAY"), token);
+  }
+
   Endpoint find() {
     String token = setting("TOKEN");
     String file = setting("TOKEN_FILE");

@@ -38,6 +38,8 @@ public class GrapevineException extends RuntimeException {
     /** The request may have had its effect. */
     public final boolean wasSent;
 
+    boolean isInDoubt; // The daemon has answered 504: it does not know the outcome itself.
+
     Unavailable(String message) {
       this(message, null, false);
     }

@@ -15,7 +15,7 @@ final class Http {
   final Duration timeout;
   final Deadline deadline = new Deadline();
   volatile boolean isClosed;
-  private final Discovery discovery;
+  final Discovery discovery;
   private final Transport transport;
   private volatile Discovery.Endpoint endpoint;
   private volatile String overlay;
@@ -54,6 +54,7 @@ final class Http {
         failure = unavailable;
         reset();
         if (unavailable.wasSent && !method.equals("GET")) throw unavailable;
+        if (unavailable.isInDoubt) throw unavailable;
       }
       if (limit.nanosLeft() - reserveNanos < pause * 1_000_000) throw failure;
       TimeLimit.after(Duration.ofMillis(pause)).sleep();
@@ -81,8 +82,12 @@ final class Http {
     var request =
         new Transport.Request(method, to.url(), path, headers, content, to.tokenFile(), limit);
     var response = transport.send(request);
-    if (response.status() >= 300) throw refusal(response, limit);
-    return response;
+    if (response.status() < 300) return response;
+    Refused refused = refusal(response, limit);
+    if (refused.status != 504) throw refused;
+    var unknown = new Unavailable(refused.getMessage(), null, true);
+    unknown.isInDoubt = true;
+    throw unknown;
   }
 
   /** The next request looks for the daemon and the token again. */

@@ -9,11 +9,14 @@ import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpTimeoutException;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** One request to one instance, which another thread can cancel. */
 final class HttpAttempt<T> {
   final Instance instance;
+  final AtomicBoolean isProbed = new AtomicBoolean(); // A probe of its host is running.
   volatile boolean hasHead;
+  volatile boolean isHostLost;
   private final HttpClient client;
   private final HttpHop<T> hop;
   private final HttpBody body; // Null if the request has none.

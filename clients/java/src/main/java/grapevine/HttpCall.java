@@ -14,14 +14,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The attempts of one request to a service. HttpClient has no options for TCP's timeouts. So when
- * an instance leaves the list, a second attempt of a read begins beside the first, and the earlier
- * answer counts. A write may be repeated, but two attempts of it must not overlap.
+ * The attempts of one request to a service, one at a time. An instance that has left the list may
+ * be draining, so its attempt ends early only if a probe finds that its host is lost.
  */
 final class HttpCall<T> {
   // The application sees nothing of these before the body is complete, so a repetition is safe.
@@ -33,27 +31,27 @@ final class HttpCall<T> {
   private final List<Instance> firstInstances; // Each change of the list replaces them.
   private final TimeLimit listLimit;
   private final Attempts attempts;
-  private final boolean mayOverlap;
+  private final HostProbes probes;
   private final CompletableFuture<HttpResponse<T>> result = new CompletableFuture<>();
   private final List<HttpAttempt<T>> begun = new ArrayList<>();
-  // Those whose answer can still count. The stream's thread reads it without the lock.
-  private final List<HttpAttempt<T>> running = new CopyOnWriteArrayList<>();
-  private final Runnable listener = this::listChanged;
+  // The attempt whose answer counts, or null. The stream's thread reads it without the lock.
+  private volatile HttpAttempt<T> running;
+  private final Runnable listener = this::probeIfUnlisted;
   private boolean isCommitted; // No further attempt may follow the one that is running.
 
   /**
    * It closes the lookup at its end. The timeout bounds the wait for a list if the request has
    * none.
    */
-  HttpCall(HttpClient client, HttpHop<T> hop, Lookup lookup, Duration timeout) {
+  HttpCall(HttpClient client, HostProbes probes, HttpHop<T> hop, Lookup lookup, Duration timeout) {
     this.client = client;
+    this.probes = probes;
     this.hop = hop;
     list = lookup.list;
     firstInstances = list.balancer.instances();
     listLimit = hop.request.timeout().isPresent() ? hop.limit : TimeLimit.after(timeout);
     attempts = new Attempts(list, hop.isIdempotent(), hop.limit);
-    mayOverlap = hop.isIdempotent() && !List.of("PUT", "DELETE").contains(hop.request.method());
-    if (mayOverlap) list.listeners.add(listener);
+    list.listeners.add(listener);
     result.whenComplete(
         (response, failure) -> {
           list.listeners.remove(listener);
@@ -120,9 +118,9 @@ final class HttpCall<T> {
   private HttpAttempt<T> prepare(Instance instance) {
     var attempt = new HttpAttempt<>(client, hop, instance);
     begun.add(attempt);
-    running.add(attempt);
+    running = attempt;
     if (result.isDone()) attempt.cancel();
-    else if (list.balancer.instances() != firstInstances) listChanged(); // It may have left.
+    else if (list.balancer.instances() != firstInstances) probeIfUnlisted(); // It may have left.
     return attempt;
   }
 
@@ -138,58 +136,60 @@ final class HttpCall<T> {
     result.defaultExecutor().execute(() -> start(attempt));
   }
 
-  private void listChanged() {
-    if (!mayOverlap || running.isEmpty() || isAnyListed()) return;
-    result.defaultExecutor().execute(this::startBeside);
+  private void probeIfUnlisted() {
+    var attempt = running;
+    if (attempt == null || list.balancer.isListed(attempt.instance)) return;
+    if (attempt.isProbed.getAndSet(true)) return;
+    probes.isLost(attempt.instance).thenAcceptAsync(isLost -> probed(attempt, isLost));
   }
 
-  private synchronized void startBeside() {
-    if (isCommitted || running.isEmpty() || isAnyListed()) return;
-    attempts.afterNoAnswer(running.get(0).instance).ifPresent(this::startLater);
-  }
-
-  private boolean isAnyListed() {
-    for (var each : running) {
-      if (list.balancer.isListed(each.instance)) return true;
+  private void probed(HttpAttempt<T> attempt, boolean isLost) {
+    if (running != attempt) return;
+    if (isLost) {
+      attempt.isHostLost = true;
+      attempt.cancel();
+    } else {
+      attempt.isProbed.set(false);
+      probeIfUnlisted();
     }
-    return false;
   }
 
   private synchronized BodySubscriber<T> subscriber(HttpAttempt<T> attempt, ResponseInfo head) {
     attempt.hasHead = true;
-    if (head.statusCode() == 503 && running.contains(attempt)) {
+    if (head.statusCode() == 503 && running == attempt) {
       attempts.afterNoAnswer(attempt.instance).ifPresent(this::startLater);
-      if (running.size() > 1) running.remove(attempt);
     }
-    if (!running.contains(attempt)) return BodySubscribers.replacing(null);
+    if (running != attempt) return BodySubscribers.replacing(null);
     BodySubscriber<T> subscriber = null;
     try {
       hop.storeCookies(head.headers());
       boolean isRedirect = hop.redirect(head.statusCode(), head.headers()) != null;
-      subscriber = isRedirect ? BodySubscribers.replacing(null) : hop.handler.apply(head);
+      subscriber =
+          isRedirect
+              ? BodySubscribers.replacing(null)
+              : hop.handler.apply(hop.byName(head, attempt.instance));
       return subscriber;
     } catch (IOException failure) {
       throw new UncheckedIOException(failure);
     } finally {
-      if (subscriber == null || !BUFFERING.contains(subscriber.getClass())) {
-        isCommitted = true;
-        running.retainAll(List.of(attempt));
-      }
+      isCommitted = subscriber == null || !BUFFERING.contains(subscriber.getClass());
     }
   }
 
   private void ended(HttpAttempt<T> attempt, HttpResponse<T> response, Throwable failure) {
+    if (failure != null && attempt.isHostLost) {
+      failure = new IOException("the host of " + attempt.instance.authority() + " is lost");
+    }
     synchronized (this) {
-      if (!running.remove(attempt)) return;
+      if (running != attempt) return;
+      running = null;
       if (failure == null) {
         if (response.statusCode() != 503) list.balancer.succeeded(attempt.instance);
         begun.remove(attempt); // Its body may still be streaming.
       } else if (!isCommitted && attempt.isFailureOfInstance(failure)) {
-        if (isAnyListed()) list.balancer.failed(attempt.instance, System.nanoTime());
-        else after(attempt, failure).ifPresent(this::startLater);
-        if (!running.isEmpty()) return;
+        after(attempt, failure).ifPresent(this::startLater);
+        if (running != null) return;
       }
-      running.clear();
     }
     if (failure == null) result.complete(response);
     else result.completeExceptionally(failure);
@@ -200,12 +200,12 @@ final class HttpCall<T> {
     var next = attempts.afterNoAnswer(attempt.instance);
     if (next.isPresent() || begun.size() > 1 || attempt.hasHead || hop.limit.isOver()) return next;
     // The only instance may have closed an idle connection. The JDK then repeats GET and HEAD.
-    if (List.of("GET", "HEAD").contains(hop.request.method())) return next;
+    if (attempt.isHostLost || List.of("GET", "HEAD").contains(hop.request.method())) return next;
     return Optional.of(attempt.instance).filter(attempts::chargeRepetition);
   }
 
   private synchronized List<HttpAttempt<T>> abandon() {
-    running.clear();
+    running = null;
     return List.copyOf(begun);
   }
 }

@@ -8,11 +8,15 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpResponse.PushPromiseHandler;
+import java.net.http.HttpResponse.ResponseInfo;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLSession;
 
 /** One request of a chain of redirects. Its cookies and its answer use the name of the service. */
@@ -24,6 +28,8 @@ final class HttpHop<T> {
   private static final Set<String> PRIVATE_HEADERS =
       Set.of("authorization", "cookie", "origin", "referer", "host");
   private static final boolean MAY_SET_HOST = maySetHost();
+  private static final Pattern WITH_PORT =
+      Pattern.compile("(?i)((?:https?:)?//([^/?#:]+)):(\\d{1,5})([/?#].*|)");
   final HttpRequest request;
   final BodyHandler<T> handler;
   final PushPromiseHandler<T> pushes; // May be null.
@@ -32,6 +38,9 @@ final class HttpHop<T> {
   private HttpResponse<T> previous;
   private URI answeredAt; // With the address of the instance.
   private int number = 1;
+
+  private record Head(int statusCode, HttpHeaders headers, HttpClient.Version version)
+      implements ResponseInfo {}
 
   private record Answer<T>(
       int statusCode,
@@ -89,14 +98,21 @@ final class HttpHop<T> {
       settings.cookieHandler().get().put(request.uri(), headers.map());
   }
 
+  /** The head of an answer as the application sees it. */
+  ResponseInfo byName(ResponseInfo head, Instance instance) {
+    var headers = withoutPort(head.headers(), instance.port());
+    return new Head(head.statusCode(), headers, head.version());
+  }
+
   HttpResponse<T> answered(HttpResponse<T> response) {
     answeredAt = response.uri();
-    var named = ServiceHttpClient.isService(request.uri()) ? request : response.request();
+    boolean isService = ServiceHttpClient.isService(request.uri());
+    var named = isService ? request : response.request();
     return new Answer<>(
         response.statusCode(),
         named,
         response.previousResponse().or(() -> Optional.ofNullable(previous)),
-        response.headers(),
+        isService ? withoutPort(response.headers(), answeredAt.getPort()) : response.headers(),
         response.body(),
         response.sslSession(),
         named.uri(),
@@ -124,7 +140,10 @@ final class HttpHop<T> {
     URI location = redirect(response.statusCode(), response.headers());
     if (location == null) return null;
     URI target = byName(location);
-    boolean isSameOrigin = request.uri().resolve("/").equals(target.resolve("/"));
+    boolean isSameOrigin =
+        target.getScheme().equalsIgnoreCase("http")
+            && target.getHost().equalsIgnoreCase(request.uri().getHost())
+            && portOf(target) == 80;
     var copy =
         HttpRequest.newBuilder(
             request,
@@ -148,6 +167,18 @@ final class HttpHop<T> {
     return isOfInstance && !MAY_SET_HOST ? at(request.uri().getRawAuthority(), location) : location;
   }
 
+  /** A server such as nginx builds a Location from the name of the service and its own port. */
+  private HttpHeaders withoutPort(HttpHeaders headers, int port) {
+    var location = headers.firstValue("Location").map(WITH_PORT::matcher).orElse(null);
+    if (location == null || !location.matches()) return headers;
+    if (!location.group(2).equalsIgnoreCase(request.uri().getHost())) return headers;
+    if (Integer.parseInt(location.group(3)) != port) return headers;
+    var changed = new TreeMap<String, List<String>>(String.CASE_INSENSITIVE_ORDER);
+    changed.putAll(headers.map());
+    changed.put("Location", List.of(location.group(1) + location.group(4)));
+    return HttpHeaders.of(changed, (name, value) -> true);
+  }
+
   private static int portOf(URI uri) {
     return uri.getPort() < 0 ? 80 : uri.getPort();
   }
@@ -158,8 +189,8 @@ final class HttpHop<T> {
   }
 
   private boolean becomesGet(int status) {
-    if (status == 303) return !request.method().equals("HEAD");
-    return status < 303 && request.method().equals("POST");
+    // As in the JDK, 303 also turns a HEAD into a GET.
+    return status == 303 || (status < 303 && request.method().equals("POST"));
   }
 
   private Optional<Duration> timeLeft() {

@@ -5,13 +5,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Counts the open lookups of each list. It keeps no reference to them, and never waits. */
+/** Counts the open lookups of each list. It keeps no reference to them, and waits for no daemon. */
 final class Lookups {
   private final Session session;
+  private final ListFolder folder;
   private final Map<ServiceList.Key, ServiceList> lists = new HashMap<>();
 
   Lookups(Session session) {
     this.session = session;
+    folder = new ListFolder(session.http.discovery);
   }
 
   synchronized Lookup open(String service, List<String> tags) {
@@ -19,8 +21,9 @@ final class Lookups {
     ServiceList list = lists.get(key);
     if (list == null || list.error != null) {
       lists.values().removeIf(each -> each.error != null);
-      list = new ServiceList(session, key);
+      list = new ServiceList(session, key, new SavedList(folder, key));
       session.insert(list);
+      if (folder.isEnabled) list.takeSavedLater();
       lists.put(key, list);
     }
     return share(list);

@@ -59,6 +59,14 @@ public abstract class Part implements AutoCloseable {
 
   void silenceEnded() {}
 
+  /** There is no stream. The status is that of the daemon's answer, or 0 without one. */
+  void streamFailed(int status) {}
+
+  /** Whether its caller need not wait for the daemon. */
+  boolean isUsable() {
+    return false;
+  }
+
   void end(GrapevineException reason) {
     synchronized (lock) {
       if (error == null) error = reason;

@@ -68,7 +68,7 @@ final class PortOwner {
     return address.isAnyLocalAddress() || address.equals(peer.getAddress());
   }
 
-  private static String callingUser() throws IOException {
+  static String callingUser() throws IOException {
     for (String line : Files.readAllLines(Path.of("/proc/self/status"), ISO_8859_1)) {
       if (line.startsWith("Uid:")) return line.split("\\s+")[2];
     }

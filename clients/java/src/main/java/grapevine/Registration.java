@@ -86,6 +86,7 @@ public final class Registration extends Part {
             .as(DrainResult.class);
       } catch (Unavailable | Refused failure) {
         if (failure instanceof Refused refused && refused.status != 503) throw failure;
+        if (failure instanceof Unavailable unavailable && unavailable.isInDoubt) throw failure;
         session.http.reset();
         limit.atMost(Duration.ofMillis(Http.pauseMs(failures))).sleep();
         if (limit.isOver()) throw failure;

@@ -26,8 +26,8 @@ import javax.net.ssl.SSLParameters;
 
 /**
  * Sends a request for {@code http://web/orders} to an instance of the service web, and to another
- * one if that fails and a repetition is safe. A host with a dot or a port, and localhost, is no
- * service. Threads can share it.
+ * one if that fails and a repetition is safe. A host with a dot, one with another port than the
+ * default of its scheme, and localhost are no services. Threads can share it.
  */
 @SuppressWarnings("exports") // Applications that do not use this class need no java.net.http.
 public final class ServiceHttpClient extends HttpClient implements AutoCloseable {
@@ -36,6 +36,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   private final Client client;
   private final HttpClient plain;
   private final HttpClient direct;
+  private final HostProbes probes = new HostProbes();
   private final Map<String, Lookup> recent = new LinkedHashMap<>(16, 0.75f, true);
   private boolean isClosed;
 
@@ -142,7 +143,9 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
 
   static boolean isService(URI uri) {
     String host = uri.getHost();
-    if (host == null || uri.getPort() >= 0) return false;
+    if (host == null) return false;
+    int port = uri.getPort();
+    if (port >= 0 && port != ("https".equalsIgnoreCase(uri.getScheme()) ? 443 : 80)) return false;
     return !host.contains(".") && !host.contains(":") && !host.equalsIgnoreCase("localhost");
   }
 
@@ -183,7 +186,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
               + " name of DNS");
     }
     try {
-      return new HttpCall<>(direct, hop, open(name), client.timeout());
+      return new HttpCall<>(direct, probes, hop, open(name), client.timeout());
     } catch (Closed closed) {
       throw new IOException("the client is closed", closed);
     }

@@ -1,18 +1,21 @@
 package grapevine;
 
+import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
-import java.util.HashSet;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** The part that equal lookups share. */
 final class ServiceList extends Part {
+  private static final Duration FIRST_LIST_TIME = Duration.ofSeconds(1);
   final Key key;
   final Balancer balancer = new Balancer();
   // One for each running call. They run after each change and at the end, and must not block.
@@ -20,27 +23,33 @@ final class ServiceList extends Part {
   volatile List<Instance> available = List.of(); // With those that this host avoids.
   volatile long version;
   long lookupCount; // Guarded by the lock of Lookups.
-  private final Map<String, Instance> byKey = new TreeMap<>();
-  private final Set<String> avoided = new HashSet<>();
+  private final Map<String, Listed> byKey = new TreeMap<>();
+  private final SavedList saved;
+  private boolean hasReadSaved;
+  private Future<?> savedTimer; // Null unless it has been set.
   private final AtomicBoolean hasWarned = new AtomicBoolean();
   private volatile String listedIn = ""; // The id of the session that has brought the list.
 
   record Key(String service, Set<String> tags) {}
 
-  ServiceList(Session session, Key key) {
+  private record Listed(Instance instance, Json sent) {}
+
+  ServiceList(Session session, Key key, SavedList saved) {
     super(session, "lookups", Map.of("name", key.service(), "tags", key.tags()));
     this.key = key;
+    this.saved = saved;
   }
 
   boolean isStale() {
     return error != null || !session.isLive(listedIn);
   }
 
-  /** Each use of the list goes through here, so that a stale one is logged. */
+  /** Each use of the list goes through here, so that a stale one is logged and its file is kept. */
   ServiceList use() {
     if (isStale() && error == null && !hasWarned.getAndSet(true)) {
       Session.warn("the list of '" + key.service() + "' is stale: the daemon does not update it");
     }
+    saved.noteUse();
     return this;
   }
 
@@ -72,24 +81,34 @@ final class ServiceList extends Part {
             });
   }
 
+  /** Takes the saved list if the daemon sends none within a second. */
+  void takeSavedLater() {
+    synchronized (lock) {
+      if (version > 0 || error != null) return;
+      savedTimer = session.http.deadline.after(FIRST_LIST_TIME, this::takeSaved);
+    }
+  }
+
   @Override
   void take(Json item) {
     if (!item.text("type").equals("instances")) return;
-    if (item.is("is_whole")) byKey.clear();
+    if (item.is("is_whole") || listedIn.isEmpty()) byKey.clear();
     item.each("removed").forEach(removed -> byKey.remove(removed.text()));
-    for (Json changed : item.each("changed").toList()) {
-      Instance instance = changed.as(Instance.class);
-      byKey.put(instance.key(), instance);
-      if (changed.is("is_avoided")) avoided.add(instance.key());
-      else avoided.remove(instance.key());
-    }
-    avoided.retainAll(byKey.keySet());
-    available = List.copyOf(byKey.values());
-    balancer.update(available.stream().filter(each -> !avoided.contains(each.key())).toList());
-    listedIn = session.id;
-    hasWarned.set(false);
-    version++;
-    listeners.forEach(Runnable::run);
+    item.each("changed").forEach(this::add);
+    // This is first, because a short program may end as soon as it has the list.
+    saved.save(byKey.values().stream().map(Listed::sent).toList());
+    publish(session.id);
+  }
+
+  @Override
+  void streamFailed(int status) {
+    if (status == 401 || status == 403) saved.save(List.of());
+    else if (status != 400) takeSaved();
+  }
+
+  @Override
+  boolean isUsable() {
+    return version > 0;
   }
 
   @Override
@@ -99,7 +118,38 @@ final class ServiceList extends Part {
 
   @Override
   void end(GrapevineException reason) {
-    super.end(reason);
+    if (reason instanceof Refused) saved.save(List.of());
+    synchronized (lock) {
+      super.end(reason);
+      if (savedTimer != null) savedTimer.cancel(false);
+    }
+    listeners.forEach(Runnable::run);
+  }
+
+  private void takeSaved() {
+    synchronized (lock) {
+      if (version > 0 || error != null || hasReadSaved) return;
+      hasReadSaved = true;
+      saved.load().forEach(this::add);
+      if (byKey.isEmpty()) return;
+      publish("");
+      lock.notifyAll();
+    }
+    session.wakeCallers();
+  }
+
+  private void add(Json sent) {
+    Instance instance = sent.as(Instance.class);
+    byKey.put(instance.key(), new Listed(instance, sent));
+  }
+
+  private void publish(String streamId) {
+    available = byKey.values().stream().map(Listed::instance).toList();
+    var chosen = byKey.values().stream().filter(each -> !each.sent().is("is_avoided"));
+    balancer.update(chosen.map(Listed::instance).toList());
+    listedIn = streamId;
+    hasWarned.set(false);
+    version++;
     listeners.forEach(Runnable::run);
   }
 }

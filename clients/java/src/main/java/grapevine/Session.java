@@ -41,6 +41,7 @@ final class Session {
   private long restoreTicket; // When it has finished, this stream has the parts of the last one.
   private volatile long heardAtNanos;
   private volatile long staleAfterNanos;
+  private TimeLimit firstAttempt; // How long callers wait for the first attempt to open a stream.
   private boolean isStreamRefused;
   volatile Exception failure;
   private ExitHook exitHook; // Null before the first registration.
@@ -77,6 +78,7 @@ final class Session {
     if (part instanceof Registration && exitHook == null) exitHook = new ExitHook(this::deregister);
     parts.put(part.name, part);
     update(part);
+    if (failure != null) part.streamFailed(statusOf(failure));
   }
 
   /** Throws a refusal. If the daemon is away, the part is put later. */
@@ -92,7 +94,7 @@ final class Session {
     await(this, () -> list.version > 0 || list.error != null || id.isEmpty(), limit);
   }
 
-  private synchronized void wakeCallers() {
+  synchronized void wakeCallers() {
     notifyAll();
   }
 
@@ -117,7 +119,8 @@ final class Session {
     long ticket = update(part);
     part.callerCount++;
     try {
-      await(this, () -> hasSent(ticket) || failure != null || http.isClosed, limit);
+      await(this, () -> hasTried() || part.isUsable(), limit.atMost(firstAttempt.left()));
+      await(this, () -> hasSent(ticket) || id.isEmpty() || http.isClosed || part.isUsable(), limit);
     } finally {
       part.callerCount--;
     }
@@ -210,6 +213,7 @@ final class Session {
   private void start() {
     if (http.isClosed) throw new Closed();
     if (reader != null) return;
+    firstAttempt = TimeLimit.after(ANSWER_TIME);
     reader = thread(this::run);
     writer = thread(this::write);
     reader.start();
@@ -302,6 +306,7 @@ final class Session {
       warn(reason.getMessage() + " (trying again)");
     }
     failure = reason;
+    parts.values().forEach(part -> part.streamFailed(statusOf(reason)));
     notifyAll();
   }
 

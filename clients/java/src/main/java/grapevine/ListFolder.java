@@ -1,0 +1,126 @@
+package grapevine;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** The files of saved lists, as one client sees them. Its first failure is logged. */
+final class ListFolder {
+  private static final Duration AGE_MAX = Duration.ofHours(1);
+  private static final int FILE_BYTES_MAX = 16 << 20;
+  private static final AtomicBoolean IS_SWEPT = new AtomicBoolean();
+  final boolean isEnabled;
+  private final String given = System.getenv().getOrDefault("GRAPEVINE_LISTS", "");
+  private final Discovery discovery;
+  private final AtomicBoolean hasWarned = new AtomicBoolean();
+
+  interface Action {
+    void run(Path file) throws IOException;
+  }
+
+  ListFolder(Discovery discovery) {
+    this.discovery = discovery;
+    boolean isLinux = System.getProperty("os.name").equals("Linux");
+    isEnabled = isLinux && !given.equals("off") && new File("/dev/shm").isDirectory();
+  }
+
+  /** Gives the path of a list to the action, unless the folder must not be used. Never throws. */
+  void with(ServiceList.Key key, Action action) {
+    if (!isEnabled) return;
+    try {
+      action.run(open().resolve(hash(key) + ".json"));
+    } catch (IOException | NoSuchAlgorithmException | RuntimeException failure) {
+      if (!hasWarned.getAndSet(true)) Session.warn("cannot use saved lists: " + failure);
+    }
+  }
+
+  /** Null if the file is missing or too old. */
+  static String read(Path file) throws IOException {
+    try (var input = Files.newInputStream(file)) {
+      if (isOld(file)) return null;
+      byte[] content = input.readNBytes(FILE_BYTES_MAX + 1);
+      if (content.length > FILE_BYTES_MAX) throw new IOException(file + " is larger than 16 MiB");
+      return new String(content, UTF_8);
+    } catch (NoSuchFileException missing) {
+      return null;
+    }
+  }
+
+  static void write(Path file, String text) throws IOException {
+    // A temporary file has the mode 600.
+    Path draft = Files.createTempFile(file.getParent(), file.getFileName() + ".", ".tmp");
+    try {
+      Files.move(Files.writeString(draft, text), file, StandardCopyOption.ATOMIC_MOVE);
+    } finally {
+      Files.deleteIfExists(draft);
+    }
+    if (!IS_SWEPT.getAndSet(true)) sweep(file.getParent());
+  }
+
+  /** False if the file is gone. */
+  static boolean touch(Path file) throws IOException {
+    try {
+      Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
+      return true;
+    } catch (NoSuchFileException gone) {
+      return false;
+    }
+  }
+
+  private Path open() throws IOException {
+    String user = PortOwner.callingUser();
+    Path folder = Path.of(given.isEmpty() ? "/dev/shm/grapevine-lists-" + user : given);
+    try {
+      var rights = PosixFilePermissions.fromString("rwx------");
+      Files.createDirectory(folder, PosixFilePermissions.asFileAttribute(rights));
+    } catch (FileAlreadyExistsException exists) {
+      // The check below decides whether it is ours.
+    }
+    var found = Files.readAttributes(folder, "unix:uid,mode,isDirectory", NOFOLLOW_LINKS);
+    boolean isOwn = Integer.toUnsignedString((Integer) found.get("uid")).equals(user);
+    boolean isPrivate = ((Integer) found.get("mode") & 077) == 0;
+    if (isOwn && isPrivate && (Boolean) found.get("isDirectory")) return folder;
+    throw new IOException(folder + " must be a folder of user " + user + " with the mode 700");
+  }
+
+  private String hash(ServiceList.Key key) throws NoSuchAlgorithmException {
+    var tags = key.tags().stream().sorted().toList();
+    var identity = new Json(List.of("java", discovery.identity(), key.service(), tags));
+    var digest = MessageDigest.getInstance("SHA-256");
+    return HexFormat.of().formatHex(digest.digest(identity.toString().getBytes(UTF_8)));
+  }
+
+  private static void sweep(Path folder) throws IOException {
+    try (var files = Files.newDirectoryStream(folder)) {
+      for (Path file : files) {
+        // GRAPEVINE_LISTS may name a folder that also has other files of the user.
+        if (!file.getFileName().toString().matches("[0-9a-f]{32,64}\\..+")) continue;
+        try {
+          if (isOld(file)) Files.delete(file);
+        } catch (NoSuchFileException gone) {
+          // Another process has renamed or deleted it.
+        }
+      }
+    }
+  }
+
+  private static boolean isOld(Path file) throws IOException {
+    return Files.getLastModifiedTime(file).toInstant().plus(AGE_MAX).isBefore(Instant.now());
+  }
+}
