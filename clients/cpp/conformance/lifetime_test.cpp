@@ -1,6 +1,7 @@
 // What the scenarios cannot ask for: threads, callbacks, forks and limits, with a real daemon.
 #include <atomic>
 #include <dirent.h>
+#include <filesystem>
 #include <fstream>
 #include <grapevine/testing.hpp>
 #include <iostream>
@@ -211,6 +212,44 @@ void a_client_keeps_128_destroyed_lookups(const TestGroup& group) {
     client.within(0s).close();
 }
 
+void only_a_sound_saved_list_is_used() {
+    namespace fs = std::filesystem;
+    TestGroup group(1);
+    const fs::path folder = group.state(0) + "/lists";
+    const auto save = [&](const std::string& setting) {
+        expect(setenv("GRAPEVINE_LISTS", setting.c_str(), 1) == 0);
+        Client client = group.client(0);
+        const auto registration = client.register_service({.name = "saved", .port = 1});
+        expect(client.lookup("saved").wait(1, 40s));
+        client.lookup("saved").close();  // Otherwise it would see the instance leave.
+    };
+    save("off");
+    expect(!fs::exists("off"));
+    save(folder);
+    group.kill(0);
+    const fs::path file = *fs::directory_iterator(folder);
+    expect(fs::status(file).permissions() == (fs::perms::owner_read | fs::perms::owner_write));
+    std::string sound;
+    std::getline(std::ifstream(file), sound);
+    std::atomic<int> reports = 0;
+    const auto is_used = [&](const std::string& content) {
+        std::ofstream(file) << content;
+        Client client({.state = group.state(0), .on_error = [&](const std::string& text) {
+                           reports += text.starts_with("cannot use saved lists");
+                       }});
+        return client.lookup("saved").wait(1, 0s);
+    };
+    const auto padded = [&](std::size_t size) {
+        return sound + std::string(size - sound.size(), ' ');
+    };
+    expect(is_used(padded(16 << 20)) && reports == 0);
+    expect(!is_used(padded((16 << 20) + 1)) && reports == 1);
+    expect(!is_used(sound.substr(0, sound.size() - 1)) && reports == 2);
+    expect(!is_used(R"({"instances": [{"id": 7}]})") && reports == 3);
+    expect(setenv("GRAPEVINE_LISTS", "off", 1) == 0);
+    expect(!is_used(sound) && reports == 3);
+}
+
 void a_failure_lasts_ten_seconds_or_until_the_instance_leaves() {
     Instance light, heavy;
     std::tie(light.id, light.weight, heavy.id, heavy.weight) = std::tuple("a", 1, "b", 1000);
@@ -244,4 +283,5 @@ int main() {
     times_and_stop_tokens_are_limits(group);
     a_client_keeps_128_destroyed_lookups(group);
     a_failure_lasts_ten_seconds_or_until_the_instance_leaves();
+    only_a_sound_saved_list_is_used();
 }

@@ -1,20 +1,68 @@
 #include <set>
 
 #include "balancer.hpp"
+#include "saved_list.hpp"
 #include "session.hpp"
 
 namespace grapevine {
 using namespace detail;
 namespace {
 
+constexpr std::chrono::seconds kListWait(1);  // Then a lookup takes the saved list.
+
 struct LookupPart : Part {
     std::map<std::string, Instance> available;  // By HOST_ID/ID; also those that this host avoids.
     Balancer balancer;
     std::uint64_t version = 0;
     std::optional<std::pair<std::uint64_t, std::uint64_t>> reported_outage;
+    std::optional<SavedList> saved;
+    Clock::time_point load_at = after(kListWait);
+    bool may_load = true;  // It has had no list, and has not looked for the saved one.
 
     std::string take(const std::string& type, Json item) override {
         if (type != "instances") return "";
+        may_load = false;
+        apply(item);
+        return try_saving([&] { saved->save(item); });
+    }
+    void erase_saved_list() override {
+        Lock lock(mutex);
+        may_load = false;
+        report(lock, try_saving([&] { saved->erase(); }));
+    }
+    /// Takes the saved list, if the daemon has had its chance.
+    void load_if_due(Lock& lock) {
+        if (!may_load || is_ended || !(session->is_unreachable || Clock::now() >= load_at)) return;
+        may_load = false;
+        changed.notify_all();
+        report(lock, try_saving([&] {
+                   if (const json::value item = saved->load(); !item.is_null()) apply(item);
+               }));
+    }
+    /// Like `wait`, but it takes the saved list meanwhile.
+    void wait_or_load(Lock& lock, const Deadline& deadline, const std::function<bool()>& is_done) {
+        if (may_load) {
+            wait(lock, {std::min(deadline.at, load_at), deadline.stop},
+                 [&] { return !may_load || session->is_unreachable || is_done(); });
+            load_if_due(lock);
+        }
+        wait(lock, deadline, is_done);
+    }
+    /// Returns the client's first failure of a saved list, or nothing.
+    std::string try_saving(const std::function<void()>& work) const try {
+        work();
+        return "";
+    } catch (const std::exception& error) {
+        if (session->has_reported_saving.exchange(true)) return "";
+        return std::string("cannot use saved lists: ") + error.what();
+    }
+    void report(Lock& lock, const std::string& failure) const {
+        if (failure.empty()) return;
+        lock.unlock();
+        session->http.report(failure);
+        lock.lock();
+    }
+    void apply(Json item) {
         if (item["is_whole"].flag()) available.clear();
         for (const std::string& key : item["removed"].texts()) available.erase(key);
         for (const Json each : item["changed"].list()) {
@@ -23,22 +71,24 @@ struct LookupPart : Part {
         }
         balancer.update(available);
         ++version;
-        return "";
     }
     std::string service() const { return "'" + Json(wanted.at("name")).text() + "'"; }
-    bool is_stale() const {
-        return is_ended || version == 0 || listed_in != session->stream ||
-               Clock::now() > session->fresh_until.load();
+    bool is_stale(Clock::time_point now = Clock::now()) const {
+        return is_ended || listed_in == 0 || listed_in != session->stream ||
+               now > session->fresh_until.load();
     }
     /// Takes the mutex, and warns of a stale list.
     Lock use_list() {
         Lock lock(mutex);
+        const auto now = Clock::now();
+        if (now >= saved->touch_at) {  // This also holds while there is no list.
+            load_if_due(lock);
+            report(lock, try_saving([&] { saved->touch(); }));
+        }
         // The list cannot become fresh again without a change of one of these numbers.
         const std::pair outage(listed_in, session->recoveries.load());
-        if (is_stale() && std::exchange(reported_outage, outage) != outage) {
-            lock.unlock();
-            session->http.report("the list of " + service() + " is stale: no daemon updates it");
-            lock.lock();
+        if (is_stale(now) && std::exchange(reported_outage, outage) != outage) {
+            report(lock, "the list of " + service() + " is stale: no daemon updates it");
         }
         return lock;
     }
@@ -62,7 +112,7 @@ struct LookupShare : Resource {
     /// Also returns at the deadline. Throws if it is closed.
     bool await(const Deadline& deadline, const std::function<bool()>& is_done) const {
         Lock lock(part->mutex);
-        part->wait(lock, deadline, [&] { return is_ended || is_done(); });
+        part->wait_or_load(lock, deadline, [&] { return is_ended || is_done(); });
         part->check();
         check();
         return is_done();
@@ -90,12 +140,27 @@ Lookup Client::lookup(const std::string& name, const Strings& tags) {
     const Deadline deadline = session.deadline(limit_);
     const std::set<std::string> sorted(tags.begin(), tags.end());
     const json::object wanted{{"name", name}, {"tags", json::array(sorted.begin(), sorted.end())}};
-    const auto make = [&] { return make_part<LookupPart>("lookups", wanted); };
+    const std::string key = json::serialize(wanted);
+    const auto make = [&, load_at = after(kListWait)] {
+        auto part = make_part<LookupPart>("lookups", wanted);
+        part->session = std::static_pointer_cast<Session>(resource_);
+        part->saved.emplace(session.http.options, key);
+        part->load_at = load_at;
+        return part;
+    };
     const auto share = std::make_shared<LookupShare>();
-    share->part = std::static_pointer_cast<LookupPart>(
-        session.share(json::serialize(wanted), make, deadline));
+    try {
+        share->part = std::static_pointer_cast<LookupPart>(
+            session.share(key, make, deadline.at_most(kListWait)));
+    } catch (const Refused&) {
+        make()->erase_saved_list();  // After a denial of the stream, no part would do that.
+        throw;
+    }
     Lookup made{Handle(share)};
-    share->await(deadline, [&] { return share->part->version > 0 || session.stream == 0; });
+    const auto has_list = [&] { return share->part->version > 0; };
+    if (share->await({Clock::now()}, has_list)) return made;
+    session.start(deadline);
+    share->await(deadline, [&] { return has_list() || session.stream == 0; });
     return made;
 }
 
@@ -200,7 +265,7 @@ std::optional<std::vector<Instance>> Lookup::next_change(const WaitLimit& limit)
     auto& part = *share.part;
     const auto is_new = [&] { return part.version != share.seen_version; };
     Lock lock(part.mutex);
-    part.wait(lock, deadline_of(limit), [&] { return share.is_ended || is_new(); });
+    part.wait_or_load(lock, deadline_of(limit), [&] { return share.is_ended || is_new(); });
     if (share.is_closed() || !is_new()) return {};
     share.seen_version = part.version;
     return part.balancer.instances();

@@ -33,13 +33,6 @@ Options complete(Options o) {
     throw std::invalid_argument("the token has a space or a control character; remove it");
 }
 
-std::string read_token(const std::string& path) {
-    std::string token = read_file(path).value_or("");
-    token.erase(0, token.find_first_not_of("\xef\xbb\xbf \t\r\n"));
-    if (is_word(token.erase(token.find_last_not_of(" \t\r\n") + 1))) return token;
-    throw Unavailable("cannot read a token from " + path + "; check its rights and content");
-}
-
 std::optional<uid_t> user_of_state_beside(const std::string& token_file) {
     const std::string path = token_file.substr(0, token_file.rfind('/') + 1) + "state.db";
     struct stat state{};
@@ -80,11 +73,22 @@ std::string variable(const std::string& name, const std::string& otherwise) {
     return value && *value ? value : otherwise;
 }
 
-std::optional<std::string> read_file(const std::string& path) {
+std::optional<std::string> read_file(const std::string& path, std::size_t bytes_max) {
     const std::unique_ptr<FILE, int (*)(FILE*)> file(fopen(path.c_str(), "re"), fclose);
     if (!file) return {};
-    std::string content(1 << 20, '\0');  // Far more than a token or run.json has.
-    return content.substr(0, fread(content.data(), 1, content.size(), file.get()));
+    std::string content;
+    for (char piece[4096];
+         content.size() < bytes_max && !feof(file.get()) && !ferror(file.get());) {
+        content.append(piece, fread(piece, 1, sizeof piece, file.get()));
+    }
+    return content;
+}
+
+std::string read_token(const std::string& path) {
+    std::string token = read_file(path).value_or("");
+    token.erase(0, token.find_first_not_of("\xef\xbb\xbf \t\r\n"));
+    if (is_word(token.erase(token.find_last_not_of(" \t\r\n") + 1))) return token;
+    throw Unavailable("cannot read a token from " + path + "; check its rights and content");
 }
 
 Requester::Requester(Options given, std::stop_token life)
@@ -132,6 +136,9 @@ std::string Requester::absolute(const std::string& path, const Deadline& deadlin
         answer = parse(once({"GET", "/v1/overlays"}, deadline));
     } catch (const Unavailable& error) {
         throw Unavailable(error.what());  // The caller's own request was not sent.
+    } catch (const Refused& error) {
+        if (error.status != kUnknownOutcome) throw;
+        throw Unavailable(error.what());
     }
     const std::vector<Json> all = Json(answer)["overlays"].list();
     if (all.empty()) throw Unavailable("the daemon has no overlay; create or join one");
@@ -198,6 +205,7 @@ std::string Requester::send(const Call& call, const Deadline& deadline) {
             reset();
             if ((error.was_sent && call.method != "GET") || after(pause) > deadline.at) throw;
         } catch (const Refused& error) {
+            if (error.status == kUnknownOutcome) throw Unavailable(error.what(), true);
             if (error.status == 401) reset();
             if (error.status == 429) pause = std::max(pause, error.retry_after);
             const bool may_repeat = error.status == 429 || error.status == 503 ||

@@ -7,6 +7,7 @@
 namespace grapevine::detail {
 
 constexpr std::chrono::seconds kSilenceMax(45);  ///< Then the stream counts as lost.
+constexpr int kUnknownOutcome = 504;  ///< The daemon does not know whether it has made the change.
 
 struct Call {
     std::string method, path, body{};
@@ -14,7 +15,9 @@ struct Call {
 
 std::string escape(std::string_view text);
 std::string variable(const std::string& name, const std::string& otherwise = "");
-std::optional<std::string> read_file(const std::string& path);
+/// The default is far more than a token or run.json has.
+std::optional<std::string> read_file(const std::string& path, std::size_t bytes_max = 1 << 20);
+std::string read_token(const std::string& path);  ///< Throws Unavailable.
 inline Duration pause_after(int failures) {
     return Duration(failures > 4 ? 500 : 20 << failures);
 }
@@ -26,6 +29,7 @@ public:
     /// Repeats the request until the deadline, while that cannot repeat its effect.
     std::string send(const Call& call, const Deadline& deadline);
     /// With a consumer it reads a stream, and the deadline's time bounds only its start.
+    /// It throws each status as Refused, also kUnknownOutcome.
     std::string once(const Call& call, const Deadline& deadline,
                      const Connection::Consumer& consume = {});
     void reset();  ///< The next request looks for the daemon and the token again.

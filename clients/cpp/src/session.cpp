@@ -7,6 +7,7 @@ thread_local bool is_own_thread = false;
 // Half of the daemon's limit. From here on, each new part replaces a shared one that nobody uses.
 constexpr std::size_t kPartsKeptMax = 128;
 constexpr Duration kOldHeartbeat(15'000);  // Of a daemon that does not state its own.
+constexpr Duration kStartTimeMax(2'000);   // A daemon that hangs delays an application so long.
 }  // namespace
 
 Deadline deadline_of(const WaitLimit& limit, const Limit& of_view) {
@@ -96,11 +97,20 @@ void Session::await(Lock& lock, const Deadline& deadline, const std::function<bo
 
 void Session::start(Lock& lock, const Deadline& deadline) {
     check();
-    if (threads.empty()) spawn([this] { write(); });
+    if (threads.empty()) {
+        start_until_ = after(kStartTimeMax);
+        spawn([this] { write(); });
+    }
     if (threads.size() == 1) spawn([this] { read(); });
-    wait(lock, deadline, [&] { return stream != 0 || failures_ > 0; });
+    const Deadline until{std::min(deadline.at, start_until_), deadline.stop};
+    wait(lock, until, [&] { return stream != 0 || failures_ > 0; });
     check();
     if (denial_) throw Refused(*denial_);
+}
+
+void Session::start(const Deadline& deadline) {
+    Lock lock(mutex);
+    start(lock, deadline);
 }
 
 bool Session::has_all_parts() const {
@@ -110,8 +120,10 @@ bool Session::has_all_parts() const {
 void Session::ready(const Deadline& deadline) {
     Lock lock(mutex);
     start(lock, deadline);
-    await(lock, deadline, [&] { return is_ended || has_all_parts(); });
+    // The first attempt can still be refused after `start` has stopped waiting for it.
+    await(lock, deadline, [&] { return is_ended || denial_ || has_all_parts(); });
     check();
+    if (denial_) throw Refused(*denial_);
     if (!has_all_parts()) throw Unavailable(failures_ > 0 ? failure_ : "the daemon is silent");
 }
 
@@ -288,6 +300,7 @@ std::string Session::put(Lock& lock, std::uint64_t name) {
         return "";
     } catch (const Refused& e) {
         if (e.status == 401 || e.status == 404 || e.status == 429 || e.status >= 500) throw;
+        erase_saved_lists(lock, {name});
         if (!slots_.contains(name)) return e.what();
         if (Part* part = find()) part->end(&e);
         const bool has_caller = slots_.at(name).waiters > 0;
@@ -313,10 +326,25 @@ void Session::erase(Lock& lock, std::uint64_t name) {
     forget(name);
 }
 
+void Session::erase_saved_lists(Lock& lock, const std::vector<std::uint64_t>& of) {
+    std::vector<std::shared_ptr<Part>> lookups;
+    for (const std::uint64_t name : of) {
+        const auto found = slots_.find(name);
+        if (found != slots_.end() && !found->second.key.empty())
+            lookups.push_back(found->second.part);
+    }
+    if (lookups.empty()) return;
+    lock.unlock();
+    for (const auto& each : lookups) each->erase_saved_list();
+    lookups.clear();
+    lock.lock();
+}
+
 void Session::drop(const std::exception& error) {
     if (!cut_.request_stop()) return;  // The first reason counts.
     const auto* refused = dynamic_cast<const Refused*>(&error);
     const int status = refused && stream == 0 ? refused->status : 0;
+    is_unreachable = stream == 0 && (!refused || status == kUnknownOutcome);
     stream = 0;
     queue_.clear();
     std::erase_if(slots_, [](const auto& each) { return !each.second.part; });
@@ -360,6 +388,7 @@ void Session::read() {
         }
         pause = pause_after(failures_ - 1);
         const bool is_new = std::exchange(reported, failure_) != failure_ || failures_ == 1;
+        if (denial_ && denial_->status != 400) erase_saved_lists(lock, names());
         lock.unlock();
         if (is_new && !is_ended) http.report(reported);
     }
@@ -397,6 +426,7 @@ void Session::restore(Json item) {
     if (stream != 0 || cut_.stop_requested()) throw Error("the stream has a second session");
     id_ = item["id"].text();
     stream = ++stream_count_;
+    is_unreachable = false;
     denial_.reset();
     for (const std::uint64_t name : names()) ready_after_ = enqueue(name);
     note_progress();

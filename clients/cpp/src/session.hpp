@@ -55,6 +55,7 @@ struct Part : Resource {
     virtual void accept(const std::string& /*answer*/) {}
     /// Returns a failure for the log, or nothing.
     virtual std::string take(const std::string& type, Json item) = 0;
+    virtual void erase_saved_list() {}  ///< After a refusal. It runs without any mutex.
 
     std::shared_ptr<Session> session;
     std::string route;
@@ -76,6 +77,7 @@ struct Session : Resource {
     void close(const Limit& limit) override;
     void ready(const Deadline& deadline);
     void add(const std::shared_ptr<Part>& part, const Limit& limit);
+    void start(const Deadline& deadline);  ///< Waits as `add` does, and throws a denial.
     /// Returns the part with this key, or adds that of `make`. `unshare` must follow.
     std::shared_ptr<Part> share(const std::string& key,
                                 const std::function<std::shared_ptr<Part>()>& make,
@@ -93,6 +95,8 @@ struct Session : Resource {
     std::atomic<std::uint64_t> stream = 0;         ///< The number of the present stream, or 0.
     std::atomic<Clock::time_point> fresh_until{};  ///< Three heartbeats after its last line.
     std::atomic<std::uint64_t> recoveries = 0;     ///< How often a line has come later than that.
+    std::atomic<bool> is_unreachable = false;  ///< The last attempt has failed without a refusal.
+    std::atomic<bool> has_reported_saving = false;  ///< A failure of saved lists is logged once.
 
 private:
     struct Slot {
@@ -124,6 +128,7 @@ private:
     std::string put(Lock& lock,
                     std::uint64_t name);  ///< Returns a refusal for the log, or nothing.
     void erase(Lock& lock, std::uint64_t name);
+    void erase_saved_lists(Lock& lock, const std::vector<std::uint64_t>& of);
     void drop(const std::exception& error);
 
     void write();
@@ -136,6 +141,7 @@ private:
     std::map<std::uint64_t, Slot> slots_;
     std::map<std::uint64_t, std::uint64_t> queue_;  ///< Names by ticket, until they are answered.
     std::uint64_t ready_after_ = 0;  ///< The last ticket that adds or restores a part.
+    Clock::time_point start_until_;  ///< Nobody waits longer for the first attempt to connect.
     std::stop_source cut_;
     std::thread::id writer_;
     int failures_ = 0;  ///< Since the daemon last had all parts.

@@ -30,7 +30,7 @@ struct Refused : Error {
     Duration retry_after{};
 };
 
-/// No daemon has answered.
+/// No daemon has answered, or the daemon does not know the outcome.
 struct Unavailable : Error {
     explicit Unavailable(const std::string& why, bool sent = false) : Error(why), was_sent(sent) {}
     bool was_sent;  ///< The request may have had its effect.
