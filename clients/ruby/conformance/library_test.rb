@@ -254,6 +254,69 @@ class LibraryTest < Minitest::Test
     assert_equal %w[a b], picks[11]
   end
 
+  def with_lists(setting)
+    before = ENV.fetch('GRAPEVINE_LISTS', nil)
+    ENV['GRAPEVINE_LISTS'] = setting
+    yield
+  ensure
+    ENV['GRAPEVINE_LISTS'] = before
+  end
+
+  # Yields the file of a list, and a state folder whose daemon is away.
+  def with_saved_list
+    Dir.mktmpdir do |folder|
+      File.symlink(GROUP.states.first, state = "#{folder}/state")
+      @other.register('saved', port: 1)
+      with_lists("#{folder}/lists") do
+        Grapevine::Client.open(state:) { _1.lookup('saved').wait }
+        File.delete(state)
+        yield Dir["#{folder}/lists/*"].first, state
+      end
+    end
+  end
+
+  def saved_ports(state)
+    Grapevine::Client.open(state:, logger: @log) { _1.lookup('saved').instances.map(&:port) }
+  end
+
+  def test_a_saved_list_has_at_most_16_mib
+    with_saved_list do |file, state|
+      assert_equal 0o600, File.stat(file).mode & 0o777
+      File.write(file, File.read(file).ljust(16 << 20))
+      assert_equal [1], saved_ports(state)
+      File.write(file, ' ', mode: 'a')
+      assert_empty saved_ports(state)
+    end
+  end
+
+  def test_a_damaged_list_is_logged_and_not_used
+    with_saved_list do |file, state|
+      [File.read(file).chop, '[]', '{"instances": [{"id": 7}]}'].each do |text|
+        File.write(file, text)
+        assert_empty saved_ports(state)
+        assert_equal 1, Array.new(@log.size) { @log.pop }.grep(/cannot use saved lists/).size
+      end
+    end
+  end
+
+  def test_lists_can_be_switched_off
+    with_saved_list do |_, state|
+      with_lists('off') do
+        assert_empty saved_ports(state)
+        assert @client.lookup('saved').wait
+        refute_path_exists 'off'
+      end
+    end
+  end
+
+  def test_the_use_of_a_saved_list_renews_its_file
+    with_saved_list do |file, state|
+      File.utime(Time.now, Time.now - 3000, file)
+      assert_equal [1], saved_ports(state)
+      assert_operator Time.now - File.mtime(file), :<, 3000
+    end
+  end
+
   def test_an_exception_in_the_block_of_an_instance_is_a_crash
     assert_raises(KeyError) { @client.register('fails') { {}.fetch(:key) } }
     eventually { @other.request(:get, 'status/services/fails')['crashed'] == 1 }

@@ -10,12 +10,12 @@ require 'socket'
 require 'uri'
 
 %w[values support hooks discovery port_owner connection http session stream parts registration
-   balancer lookup client].each do |file|
+   balancer saved_list lookup client].each do |file|
   require_relative "grapevine/#{file}"
 end
 
 # The client of the Grapevine gossip daemon. Begin with Client.open. All times are seconds.
 module Grapevine
   private_constant :Support, :Hooks, :PrivateSocket, :Discovery, :Connection, :Http, :Session
-  private_constant :PortOwner, :Stream, :Link, :Balancer, :SharedList
+  private_constant :PortOwner, :Stream, :Link, :Balancer, :SavedList, :SharedList
 end

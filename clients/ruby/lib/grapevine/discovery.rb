@@ -22,7 +22,8 @@ module Grapevine
       @token = token || (variable['TOKEN'] unless token_file)
       raise ArgumentError, 'the token has spaces or other wrong characters' if wrong?(@token)
 
-      @place = (url || variable['URL'])&.then { |text| place_of(text.to_s) }
+      @url = url || variable['URL']
+      @place = @url&.then { |text| place_of(text.to_s) }
       @trust = (ca_file || variable['CA'])&.then { |path| trust_of(path.to_s) }
     end
 
@@ -44,6 +45,9 @@ module Grapevine
       raise Unavailable, "no readable run.json in #{folders.join(' or ')}; " \
                          "start 'grapevine agent', or set GRAPEVINE_URL"
     end
+
+    # What is configured, with the present token of the file.
+    def identity = [@url, @state, @overlay, @token || (@token_file && read_token(@token_file))]
 
     # It verifies the chain of certificates. The connection verifies the name of the host.
     def tls_context

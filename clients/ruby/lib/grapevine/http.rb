@@ -7,6 +7,7 @@ module Grapevine
 
     IDLE_CONNECTIONS_MAX = 8
     ANSWER_SECONDS = 0.1 # A repetition with less time would only make its outcome unknown.
+    UNKNOWN_OUTCOME = 504 # The daemon does not know whether it has made the change.
 
     attr_reader :timeout
 
@@ -17,6 +18,7 @@ module Grapevine
       @logger = logger
       @discovery = Discovery.new(**options)
       @overlay = @discovery.overlay
+      @logged = Set.new
       start_afresh
     end
 
@@ -29,6 +31,7 @@ module Grapevine
     end
 
     def deadline = Support.deadline(timeout)
+    def identity = @discovery.identity
 
     # Repeats the request until the deadline, while that cannot repeat its effect.
     def request(method, path, body = nil, deadline: self.deadline)
@@ -37,6 +40,8 @@ module Grapevine
         return once(method, path, body, deadline:)
       rescue Unavailable, Refused => e
         status = e.status if e.is_a?(Refused)
+        raise Unavailable.new(e.message, sent: true) if status == UNKNOWN_OUTCOME
+
         reset if status.nil? || status == 401
         raise unless repeatable?(e, method) || (status == 401 && !has_new_token)
 
@@ -48,6 +53,7 @@ module Grapevine
       end
     end
 
+    # It raises each status as Refused, also UNKNOWN_OUTCOME.
     def once(method, path, body = nil, **options)
       exchange(method, path, body, **options) { |connection| content_of(connection) }
     end
@@ -110,6 +116,8 @@ module Grapevine
       warn("grapevine: #{message} (the logger has raised #{e.class})") if @logger
     end
 
+    def log_once(subject, message) = @logged.add?(subject) && log(message)
+
     private
 
     def repeatable?(error, method)
@@ -163,7 +171,9 @@ module Grapevine
       raise Refused.new(400, { 'detail' => "the daemon has the overlays #{names.join(', ')}",
                                'cure' => 'name one in the option overlay, or in GRAPEVINE_OVERLAY',
                                'field' => 'overlay' })
-    rescue Unavailable => e
+    rescue Unavailable, Refused => e
+      raise if e.is_a?(Refused) && e.status != UNKNOWN_OUTCOME
+
       raise Unavailable, e.message # The caller's own request was not sent.
     end
   end

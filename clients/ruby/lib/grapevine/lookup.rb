@@ -4,8 +4,10 @@ module Grapevine
   # The one part of all equal lookups of a client.
   class SharedList < Part
     OWN_LIST_SECONDS_MAX = 2 # After that, the child of a fork uses the list of its parent.
+    LIST_SECONDS_MAX = 1 # After that, a lookup takes the saved list.
 
-    attr_reader :balancer, :available
+    # `load_at` is nil once it has had a list, or has looked for the saved one.
+    attr_reader :balancer, :available, :load_at
     attr_accessor :lookup_count # A number, so that a lookup that is dropped keeps no memory.
 
     def initialize(...)
@@ -13,6 +15,8 @@ module Grapevine
       @available = {} # By HOST_ID/ID, also those that this host avoids. Replaced, never changed.
       @balancer = Balancer.new
       @lookup_count = @version = 0
+      @saved = SavedList.new(@session.http, @wanted)
+      @load_at = Support.deadline(LIST_SECONDS_MAX)
     end
 
     def route = 'lookups'
@@ -26,8 +30,34 @@ module Grapevine
       return self if closed?
 
       wait_for_own_list(deadline) if @is_inherited
+      if Support.now >= @saved.touch_at # This also holds while there is no list.
+        load_if_due
+        @saved.touch
+      end
       warn_once if known? && stale?
       self
+    end
+
+    # Takes the saved list, if the daemon has had its chance.
+    def load_if_due
+      return unless (time = load_at) && (@session.unreachable? || Support.now >= time)
+
+      item = @saved.load
+      @session.change do
+        apply(item, nil) if item && load_at
+        @load_at = nil
+      end
+    end
+
+    # The file comes first, because a program may end as soon as it has the list.
+    def deliver(item)
+      @saved.save(item) if item['type'] == 'instances' && !closed?
+      super
+    end
+
+    def refused
+      @load_at = nil
+      @saved.erase
     end
 
     def continue_in_child
@@ -56,14 +86,15 @@ module Grapevine
       @session.http.log("the list of '#{service}' is stale: #{@session.trouble}")
     end
 
-    def handle(item)
-      return unless item['type'] == 'instances'
+    def handle(item) = item['type'] == 'instances' && apply(item, @session.id)
 
+    def apply(item, session_id)
       found = item['is_whole'] ? {} : @available.except(*item['removed'])
       item['changed'].each { |data| found["#{data['host_id']}/#{data['id']}"] = Instance.new(data) }
       @available = found
       balancer.update(found.reject { |_, instance| instance.avoided? }.sort_by(&:first).to_h)
-      @listed_in = @session.id
+      @listed_in = session_id
+      @load_at = nil
       @version += 1
       @is_inherited = false
     end
@@ -82,12 +113,11 @@ module Grapevine
         @list = session.share(key) { SharedList.new(session, wanted) }
         @list.lookup_count += 1
       end
-      session.reporting_to_caller(@list) do
-        wait_until(session.http.deadline) do
-          @list.known? || session.check_access || session.failure
-        end
-      end
+      session.reporting_to_caller(@list) { wait_for_first_list(session.http.deadline) }
       is_open = true
+    rescue Refused
+      @list.refused # The stream may have been denied before the list was added.
+      raise
     ensure
       close if @list && !is_open
     end
@@ -178,6 +208,22 @@ module Grapevine
     private
 
     def balancer = @list.balancer
+
+    def wait_for_first_list(deadline)
+      wait_until([deadline, @session.start_deadline].min) do
+        @list.known? || @session.check_access || @session.id || @session.failure
+      end
+      wait_until(deadline) { @list.known? || @session.check_access || !@session.id }
+    end
+
+    # Takes the saved list meanwhile.
+    def wait_until(deadline)
+      if (load_at = @list.load_at)
+        super([load_at, *deadline].min) { yield || !@list.load_at || @session.unreachable? }
+        @list.load_if_due
+      end
+      super
+    end
 
     def first_instance(deadline)
       wait_until(deadline) { @list.known? || @session.check_access }

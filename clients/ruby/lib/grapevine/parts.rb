@@ -39,6 +39,7 @@ module Grapevine
 
     # Follows each `claim`. The answer is nil if there was none.
     def accept(_answer) = nil # :nodoc:
+    def refused = nil # :nodoc:
     def deliver(item) = update { handle(item) } # :nodoc:
     def finish(reason) = update { @error = reason unless closed? } # :nodoc:
 

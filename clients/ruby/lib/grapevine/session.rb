@@ -12,7 +12,9 @@ module Grapevine
     GRACE_SECONDS = 2 # A daemon that works answers within this time.
     JOIN_SECONDS_MAX = 1 # Only a resolver or a logger that blocks can take that long.
 
-    attr_reader :http, :lock, :changed, :failure, :id # The id is nil while there is no stream.
+    # The id is nil while there is no stream. After `start_deadline`, no new part waits for the
+    # first attempt to connect.
+    attr_reader :http, :lock, :changed, :failure, :id, :start_deadline
     attr_accessor :fresh_until
 
     def initialize(http)
@@ -33,6 +35,7 @@ module Grapevine
     # Starts the thread if this process has none, and does not wait for the daemon.
     def resume
       @thread || change do
+        @start_deadline ||= Support.deadline(GRACE_SECONDS)
         @thread ||= Support.thread('grapevine') { Stream.new(self).run } unless http.closed?
       end
     end
@@ -46,9 +49,13 @@ module Grapevine
 
     def wait(deadline, &block) = lock.synchronize { Support.wait(changed, deadline, &block) }
     def trouble = failure&.message || 'the daemon does not answer'
+    def shared_parts = lock.synchronize { @shared.values }
     def waiting_parts? = @has_waiting_parts
     def has?(part) = @parts.key?(part.link.name)
     def part_named(name) = @parts[name]
+
+    # Whether the last attempt to connect has failed without a refusal.
+    def unreachable? = @is_unreachable
 
     # Raises what waiting cannot cure.
     def check_access
@@ -70,7 +77,8 @@ module Grapevine
       Hooks.deregister_at_exit
       reporting_to_caller(part) do
         insert(part)
-        is_answered = wait(deadline) { check_access || id || failure } && flush(deadline)
+        is_tried = wait([deadline, start_deadline].min) { check_access || id || failure }
+        is_answered = is_tried && flush(deadline)
         change { @has_waiting_parts = true unless id && is_answered }
         log_delay unless is_answered
       end
@@ -143,7 +151,7 @@ module Grapevine
       change do
         http.check_open
         @id = id
-        @failure = nil
+        @failure = @is_unreachable = nil
         @parts.each_value { |part| enqueue(part) }
       end
     end
@@ -174,7 +182,9 @@ module Grapevine
 
     def drop(reason)
       is_new = reason.to_s != failure.to_s
+      is_refusal = reason.is_a?(Refused) && reason.status != Http::UNKNOWN_OUTCOME
       change do
+        @is_unreachable = !id && !is_refusal
         @id = @sending = nil
         @failure = reason
         @due.clear
@@ -193,7 +203,7 @@ module Grapevine
       @changed = @lock.new_cond
       @due = {} # A queue of parts without duplicates, with rising numbers.
       @sending = nil # The number that has left the queue and has no answer yet.
-      @id = @thread = @failure = nil
+      @id = @thread = @failure = @is_unreachable = @start_deadline = nil
     end
 
     def insert(part)

@@ -35,6 +35,7 @@ module Grapevine
       end
     rescue StandardError => e
       @writer&.kill&.join
+      @session.shared_parts.each(&:refused) if e.is_a?(Refused) && [401, 403].include?(e.status)
       @session.drop(@writer_error || e)
     end
 
@@ -83,6 +84,7 @@ module Grapevine
     rescue Refused => e
       raise if e.status >= 500 || [401, 404, 429].include?(e.status)
 
+      part.refused
       is_reported = @session.change do
         @session.end_part(part, e)
         @session.forget(part)

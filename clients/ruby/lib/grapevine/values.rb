@@ -20,7 +20,8 @@ module Grapevine
     end
   end
 
-  # No daemon has answered. If `sent?`, the request may have had its effect.
+  # No daemon has answered, or the daemon does not know the outcome. If `sent?`, the request may
+  # have had its effect.
   class Unavailable < Error
     def initialize(reason, sent: false)
       @sent = sent
