@@ -32,7 +32,7 @@ task_lint() {
     fi
     # What the scenarios cannot see: owners, credit, limits, certificates and secrets.
     erlc -Werror -o ebin "$LIBRARY"/grapevine/test/*.erl
-    GRAPEVINE_BINARY=$DAEMON erl -noshell -pa ebin \
+    GRAPEVINE_BINARY=$DAEMON GRAPEVINE_LISTS=$OUTSIDE/lists erl -noshell -pa ebin \
         -eval 'halt(case eunit:test(grapevine_tests) of ok -> 0; _ -> 1 end).'
 }
 

@@ -384,8 +384,13 @@ request(Client, Method, Path, Body, Extra, Begun) when ?IS_COUNT(Extra) ->
         nomatch -> {error, invalid("the method must be a word, and the path percent-encoded", [])};
         {match, _} ->
             Send = fun(Text) -> repeat(Client, {request, {Verb, Target, Text, Extra}}, Begun) end,
-            then(encode(Body), Send)
+            unknown_outcome(then(encode(Body), Send))
     end.
+
+%% With 504 the daemon does not know whether it has made the change. That is no refusal.
+unknown_outcome({error, {refused, #{status := 504}} = Error}) ->
+    {error, {unavailable, #{message => format_error(Error), was_sent => true}}};
+unknown_outcome(Result) -> Result.
 
 %% Repeats a call until the timeout, while that cannot repeat its effect.
 repeat(Client, Call, Begun) -> repeat(Client, Call, Begun, 20, false).

@@ -23,6 +23,8 @@
 
 -record(state, {
     settings :: grapevine_discovery:settings(),
+    % Without the overlay that was found later, so that a new client finds the same saved lists.
+    configured :: grapevine_discovery:settings(),
     % Has the instances of lookups, so that pickers need no call.
     table :: ets:table(),
     endpoint = none :: grapevine_discovery:endpoint() | none,
@@ -32,6 +34,8 @@
     session = none :: binary() | none,
     freshness = none :: grapevine_list:stream() | none,
     failure = none :: grapevine:error() | none,
+    % The last attempt to open the stream has failed without a refusal.
+    is_unreachable = false :: boolean(),
     pause_ms = 20 :: pos_integer(),
     parts = #{} :: #{binary() => grapevine_part:part()},
     % The names of the parts that equal lookups share, by what they want.
@@ -40,6 +44,7 @@
     % Jobs wait for the running job, and for the first attempt to open the stream.
     is_running = false :: boolean(),
     is_tried = false :: boolean(),
+    start_deadline = infinity :: grapevine_time:deadline(),
     has_waiting_parts = false :: boolean()
 }).
 -type state() :: #state{}.
@@ -47,6 +52,10 @@
 -define(IDLE_CONNECTIONS_MAX, 8).
 -define(RUNNING_QUERIES_MAX, 64).
 -define(CLOSE_MS_MAX, 5000).
+% No caller but that of `ready' waits longer for the first attempt to open the stream.
+-define(START_MS_MAX, 2000).
+% Then a lookup takes the saved list.
+-define(LIST_WAIT_MS, 1000).
 % Of one owner, without credit. At the limit: it gets one handle again and again, which ends only
 % with that owner. So a process that drops its handles cannot fill the memory.
 -define(EQUAL_LOOKUPS_MAX, 256).
@@ -61,12 +70,16 @@ call(Client, Request) ->
 -spec init(grapevine_discovery:settings()) -> {ok, state()}.
 init(Settings) ->
     process_flag(trap_exit, true),
-    {ok, #state{settings = Settings, table = ets:new(?MODULE, [{read_concurrency, true}])}}.
+    Table = ets:new(?MODULE, [{read_concurrency, true}]),
+    {ok, #state{settings = Settings, configured = Settings, table = Table}}.
 
 -spec handle_call(term(), gen_server:from(), state()) -> {noreply, state()}.
 handle_call(Request, From, State) -> {noreply, run_jobs(call(Request, From, State))}.
 
 -spec handle_cast(term(), state()) -> {noreply, state()}.
+handle_cast({touch, Name}, #state{parts = Parts} = State) ->
+    _ = [grapevine_saved:touch(Saved) || #{Name := #{saved := Saved}} <- [Parts]],
+    {noreply, State};
 handle_cast(_, State) -> {noreply, State}.
 
 -spec handle_info(term(), state()) -> {noreply, state()}.
@@ -161,6 +174,8 @@ info({{owner, Name}, _, process, _, Reason}, State) ->
 info({timeout, Timer, {wait, Name}}, State) ->
     update(Name, fun(Part) -> grapevine_part:expire(Timer, Part) end, State);
 info({stop_waiting, From}, State) -> stop_waiting(From, State);
+info({start_is_over, From}, #state{is_tried = false} = State) -> stop_waiting(From, State);
+info({load, Name}, State) -> load_saved(Name, State);
 info(open_stream, State) -> dispatch(stream, stream, reset(State));
 info(_, State) -> State.
 
@@ -197,6 +212,8 @@ kill(Pid) ->
     exit(Pid, kill).
 
 done({call, From}, Result, State) -> reply(From, Result, State);
+done(stream, {error, Error}, #state{session = none} = State) ->
+    attempt_failed(Error, drop(Error, State));
 done(stream, {error, Error}, State) -> drop(Error, State);
 done({job, Job, Session}, Result, State) ->
     job_done(Job, Result, Session, State#state{is_running = false});
@@ -211,7 +228,7 @@ take({session, #{type := session, id := Id, heartbeat_ms := Heartbeat}}, State) 
     Leaving = [{leave, Name, none} || {Name, #{is_leaving := true}} <- maps:to_list(Parts)],
     Opened = State#state{
         session = Id, is_tried = true, freshness = grapevine_list:new_stream(Heartbeat),
-        jobs = [Job || {What, _, _} = Job <- Others, What =/= leave]
+        is_unreachable = false, jobs = [Job || {What, _, _} = Job <- Others, What =/= leave]
     },
     Restore = fun(Name, Part, Acc) -> settle(Name, Part#{is_put := false}, Acc) end,
     Next = maps:fold(Restore, Opened, Parts),
@@ -221,8 +238,9 @@ take({_, #{type := ended, reason := Reason}}, State) ->
 take({Name, Item}, State) ->
     case {Item, State#state.parts} of
         {#{type := query}, #{Name := #{answer := Fun}}} -> start_answer(Name, Fun, Item, State);
-        {#{type := instances}, #{Name := #{list := _} = Source}} ->
-            take_instances(Item, Name, Source, State);
+        {#{type := instances}, #{Name := #{saved := Saved} = Source}} ->
+            Next = Source#{saved := grapevine_saved:save(Item, Saved)},
+            take_instances(Item, State#state.freshness, Name, Next, State);
         {_, #{Name := #{error := none} = Part}} ->
             settle(Name, grapevine_part:take(Item, Part), State);
         _ -> State
@@ -238,6 +256,12 @@ drop(Error, #state{stream = Stream, pause_ms = Pause} = State) ->
         stream = waiting, session = none, freshness = none, failure = Error, is_tried = true,
         busy = maps:remove(Stream, State#state.busy), pause_ms = min(2 * Pause, 500)
     }.
+
+attempt_failed({refused, #{status := Status}}, State) when Status =/= 504 ->
+    Denied = [Name || Status =:= 401 orelse Status =:= 403, Name <- source_names(State)],
+    lists:foldl(fun erase_saved/2, State#state{is_unreachable = false}, Denied);
+attempt_failed(_, State) ->
+    lists:foldl(fun load_saved/2, State#state{is_unreachable = true}, source_names(State)).
 
 start_answer(Name, Fun, Query, #state{busy = Busy} = State) ->
     case length([Name || {query, Of} <- maps:values(Busy), Of =:= Name]) of
@@ -279,13 +303,36 @@ add_lookup(#{wanted := Wanted} = Given, From, #state{sources = Sources} = State)
 add_lookup(#{wanted := Wanted} = Given, From, #state{table = Table, sources = Sources} = State) ->
     Name = new_name(),
     List = grapevine_list:new(Table, Name, map_get(name, Wanted), timeout(State)),
-    Shared = Given#{owner := none, active := 0, list => List, lookups => #{}},
+    Saved = grapevine_saved:new(State#state.configured, Wanted),
+    Shared = Given#{owner := none, active := 0, list => List, saved => Saved, lookups => #{}},
     Source = grapevine_part:new(handle(Name, State), none, Shared),
     Next = store(Name, Source, State#state{sources = Sources#{Wanted => Name}}),
-    add_lookup(Given, From, enqueue({add, Name, none}, Next)).
+    erlang:send_after(?LIST_WAIT_MS, self(), {load, Name}),
+    Loaded = if State#state.is_unreachable -> load_saved(Name, Next); true -> Next end,
+    add_lookup(Given, From, enqueue({add, Name, none}, Loaded)).
 
-take_instances(Change, Name, #{list := Old} = Source, State) ->
-    List = grapevine_list:take(Change, State#state.freshness, Old),
+source_names(#state{sources = Sources}) -> maps:values(Sources).
+
+load_saved(Name, #state{parts = Parts} = State) when is_map_key(Name, Parts) ->
+    #{Name := #{saved := Old} = Source} = Parts,
+    case grapevine_saved:load(Old) of
+        {none, Saved} -> store(Name, Source#{saved := Saved}, State);
+        {Item, Saved} ->
+            Stream = grapevine_list:ended_stream(),
+            Next = take_instances(Item, Stream, Name, Source#{saved := Saved}, State),
+            % With a list, the callers of `lookup' need not wait for the daemon.
+            Own = lookups_of(Source),
+            Callers = [From || {add, Of, {_, _} = From} <- Next#state.jobs, lists:member(Of, Own)],
+            lists:foldl(fun stop_waiting/2, Next, Callers)
+    end;
+load_saved(_, State) -> State.
+
+erase_saved(Name, State) ->
+    Erase = fun(#{saved := Saved} = Source) -> Source#{saved := grapevine_saved:erase(Saved)} end,
+    update(Name, Erase, State).
+
+take_instances(Change, Stream, Name, #{list := Old} = Source, State) ->
+    List = grapevine_list:take(Change, Stream, Old),
     {ok, Chosen} = grapevine_list:instances(chosen, List),
     Item = #{type => instances, instances => Chosen},
     Pass = fun(Each, #state{parts = Parts} = Acc) ->
@@ -377,7 +424,12 @@ stop_waiting(From, #state{jobs = Jobs, busy = Busy} = State) ->
     end.
 
 enqueue(Job, #state{stream = unused} = State) ->
-    enqueue(Job, dispatch(stream, stream, reset(State)));
+    Starting = State#state{start_deadline = grapevine_time:deadline(?START_MS_MAX)},
+    enqueue(Job, dispatch(stream, stream, reset(Starting)));
+enqueue({What, _, {_, _} = From} = Job, #state{is_tried = false} = State) when What =/= ready ->
+    Left = grapevine_time:left(State#state.start_deadline),
+    erlang:send_after(Left, self(), {start_is_over, From}),
+    State#state{jobs = State#state.jobs ++ [Job]};
 enqueue(Job, State) -> State#state{jobs = State#state.jobs ++ [Job]}.
 
 run_jobs(#state{is_running = false, is_tried = true, jobs = [Job | Jobs]} = State) ->
@@ -453,7 +505,7 @@ refuse({_, Name, From} = Job, Error, #state{parts = Parts} = State) ->
                 Own = hd([Add || {add, Of, _} = Add <- Jobs, Of =:= Each] ++ [{put, Each, none}]),
                 refuse(Own, Error, Acc#state{jobs = lists:delete(Own, Jobs)})
             end,
-            lists:foldl(Refuse, State, lookups_of(Source));
+            lists:foldl(Refuse, erase_saved(Name, State), lookups_of(Source));
         #{Name := Part} -> reply(From, {error, Error}, end_refused(Job, Part, Error, State));
         #{} -> reply(From, {error, Error}, State)
     end.

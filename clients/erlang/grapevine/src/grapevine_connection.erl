@@ -74,6 +74,9 @@ only_overlay({ok, #{<<"overlays">> := [_, _ | _]}}) ->
     Detail = <<"the daemon has several overlays">>,
     {error, {refused, #{status => 400, detail => Detail, cure => Cure, field => <<"overlay">>}}};
 only_overlay({ok, _}) -> {error, unavailable("the daemon has no overlay; create or join one", [])};
+only_overlay({error, {refused, #{status := 504}} = Error}) ->
+    % The caller's own request was not sent.
+    {error, unavailable("~ts", [grapevine:format_error(Error)])};
 only_overlay(Error) -> Error.
 
 exchange(Request, IsOfCaller, #state{endpoint = #{url := Url}} = State) ->

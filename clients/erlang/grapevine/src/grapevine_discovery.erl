@@ -2,7 +2,7 @@
 %% Finds the daemon and the token. Failures are thrown, as `grapevine:error()'.
 -module(grapevine_discovery).
 
--export([settings/1, find/1, hide/1]).
+-export([settings/1, find/1, given_token/1, hide/1]).
 -export_type([settings/0, endpoint/0]).
 
 -import(grapevine_values, [invalid/2, unavailable/2]).
@@ -57,6 +57,14 @@ find(#{token := Given, token_file := TokenFile, ca := Ca} = Settings) ->
             {Text, _} -> {Text, <<>>}
         end,
     #{url => Url, token => fun() -> Token end, token_file => Source, ca => Ca}.
+
+%% The token that is configured as text or as a file, or else an empty one.
+-spec given_token(settings()) -> binary().
+given_token(#{token := Given, token_file := File}) ->
+    case Given() of
+        <<>> when File =/= <<>> -> read_token(File);
+        Text -> Text
+    end.
 
 %% The URL, and the file of the token that belongs to it.
 locate(#{url := <<>>, state := <<>>}) ->

@@ -6,7 +6,7 @@
 %% `{{ListName, Key}, Instance}'. So a pick copies only the instance that it returns.
 -module(grapevine_list).
 
--export([new/4, take/3, delete/1, new_stream/1, heard/1, end_stream/1]).
+-export([new/4, take/3, delete/1, new_stream/1, ended_stream/0, heard/1, end_stream/1]).
 -export([read/1, use/1, is_stale/1, instances/2, instance/2]).
 -export_type([list_row/0, stream/0, choice/0]).
 
@@ -19,6 +19,7 @@
 
 -define(HEARD_AT, 1).
 -define(HAS_ENDED, 2).
+-define(TOUCH_MS, 60000).
 
 %% In the client's process
 
@@ -26,7 +27,8 @@
 new(Table, Name, Service, Timeout) ->
     List = #{
         table => Table, name => Name, service => Service, timeout => Timeout, stream => none,
-        choices => [], available => [], spent => atomics:new(1, []), warned_of => past_time()
+        choices => [], available => [], spent => atomics:new(1, []), warned_of => past_time(),
+        touch_at => past_time()
     },
     ets:insert(Table, {Name, List}),
     List.
@@ -67,6 +69,13 @@ new_stream(HeartbeatMs) ->
     heard(Stream),
     Stream.
 
+%% For a saved list, which is stale from the start.
+-spec ended_stream() -> stream().
+ended_stream() ->
+    Stream = new_stream(undefined),
+    end_stream(Stream),
+    Stream.
+
 -spec heard(stream() | none) -> ok.
 heard(none) -> ok;
 heard({Values, _}) -> atomics:put(Values, ?HEARD_AT, grapevine_time:now_ms()).
@@ -87,10 +96,23 @@ read({_, Table, Name}) ->
 
 %% For code that acts on the instances: it warns once for each silence of the daemon.
 -spec use(grapevine:part()) -> grapevine:result(list_row()).
-use(Lookup) ->
-    Result = read(Lookup),
-    _ = [warn(List) || {ok, #{stream := {_, _}} = List} <- [Result], is_stale(List)],
-    Result.
+use({Client, _, _} = Lookup) ->
+    case read(Lookup) of
+        {ok, #{stream := {_, _}} = List} = Result ->
+            Now = grapevine_time:now_ms(),
+            _ = is_stale(List, Now) andalso warn(List),
+            touch_if_due(Client, List, Now),
+            Result;
+        Result -> Result
+    end.
+
+%% Only one of several callers tells the client to renew the saved list.
+touch_if_due(Client, #{name := Name, touch_at := TouchAt}, Now) ->
+    Due = atomics:get(TouchAt, 1),
+    case Now >= Due andalso atomics:compare_exchange(TouchAt, 1, Due, Now + ?TOUCH_MS) of
+        ok -> gen_server:cast(Client, {touch, Name});
+        _ -> ok
+    end.
 
 warn(#{stream := {Values, _}, warned_of := WarnedOf, service := Service}) ->
     HeardAt = atomics:get(Values, ?HEARD_AT),
@@ -98,10 +120,11 @@ warn(#{stream := {Values, _}, warned_of := WarnedOf, service := Service}) ->
     atomics:exchange(WarnedOf, 1, HeardAt) =:= HeardAt orelse ?LOG_WARNING(Text, [Service]).
 
 -spec is_stale(list_row()) -> boolean().
-is_stale(#{stream := none}) -> true;
-is_stale(#{stream := {Values, StaleAfter}}) ->
-    atomics:get(Values, ?HAS_ENDED) =:= 1 orelse
-        grapevine_time:now_ms() - atomics:get(Values, ?HEARD_AT) > StaleAfter.
+is_stale(List) -> is_stale(List, grapevine_time:now_ms()).
+
+is_stale(#{stream := none}, _) -> true;
+is_stale(#{stream := {Values, StaleAfter}}, Now) ->
+    atomics:get(Values, ?HAS_ENDED) =:= 1 orelse Now - atomics:get(Values, ?HEARD_AT) > StaleAfter.
 
 %% This and `instance/2' fail if an instance has left since the list was read.
 -spec instances(chosen | available, list_row()) -> {ok, [grapevine:instance()]} | changed.

@@ -2,7 +2,7 @@
 %% Keeps a daemon's token from another user's program, which can listen on its port after a crash.
 -module(grapevine_listener).
 
--export([check/3]).
+-export([check/3, own_user/0]).
 
 -include_lib("kernel/include/file.hrl").
 
@@ -48,6 +48,8 @@ users(From, {Ip, Port}) ->
         State =:= <<"0A">> orelse address(Peer) =:= From
     ].
 
+%% The effective user, on Linux.
+-spec own_user() -> non_neg_integer().
 own_user() ->
     [[_, Effective | _]] = [fields(Ids) || <<"Uid:", Ids/binary>> <- lines("/proc/self/status")],
     binary_to_integer(Effective).

@@ -36,7 +36,7 @@ item(<<"service">>, #{<<"kind">> := Kind, <<"instance">> := Instance}) ->
     #{type => service, kind => word(Kind), instance => instance(Instance)};
 item(<<"instances">>, #{<<"changed">> := Changed} = Json) ->
     Read = [{instance(Each), maps:get(<<"is_avoided">>, Each, false)} || Each <- Changed],
-    (read([is_whole, removed], Json))#{type => instances, changed => Read};
+    (read([is_whole, removed], Json))#{type => instances, changed => Read, json => Changed};
 item(<<"query">>, #{<<"query">> := #{<<"id">> := Id, <<"from">> := #{<<"name">> := From}} = Q}) ->
     #{type => query, id => Id, sender => From, payload => bytes(<<"payload">>, Q)};
 item(Type, Json) ->

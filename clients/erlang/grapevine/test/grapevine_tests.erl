@@ -2,6 +2,7 @@
 -module(grapevine_tests).
 
 -include_lib("eunit/include/eunit.hrl").
+-include_lib("kernel/include/file.hrl").
 
 -define(PATIENCE_MS, 40000).
 
@@ -21,7 +22,7 @@ daemon_test_() ->
         fun a_handler_can_stop_its_client/1, fun eight_connections_stay/1,
         fun the_token_is_hidden/1, fun dropped_lookups_keep_no_memory/1,
         fun a_refusal_ends_all_equal_lookups/1, fun a_killed_caller_ends_only_its_waiting/1,
-        fun the_timeout_bounds_each_call/1
+        fun the_timeout_bounds_each_call/1, fun only_a_sound_saved_list_is_used/1
     ],
     Start = fun() ->
         ok = logger:set_primary_config(level, critical),
@@ -210,6 +211,39 @@ the_timeout_bounds_each_call(Options) ->
         ok = grapevine:close(Part),
         ok = grapevine:stop(Client)
     end).
+
+only_a_sound_saved_list_is_used(#{state := State} = Options) ->
+    [Link, Folder] = [filename:join(State, Name) || Name <- ["away", "lists"]],
+    {ok, Server} = grapevine:start_link(Options),
+    {ok, _} = grapevine:register(Server, <<"saved">>, #{}),
+    Wait = fun(Setting, Timeout) ->
+        with_lists(Setting, fun() ->
+            {ok, Client} = grapevine:start_link(#{state => Link}),
+            {ok, Lookup} = grapevine:lookup(Client, <<"saved">>),
+            try grapevine:wait(Lookup, 1, Timeout) after grapevine:stop(Client) end
+        end)
+    end,
+    ok = file:make_symlink(State, Link),
+    [ok, ok] = [Wait(Setting, ?PATIENCE_MS) || Setting <- ["off", Folder]],
+    ?assertNot(filelib:is_file("off")),
+    ok = file:delete(Link),
+    {ok, [Name]} = file:list_dir(Folder),
+    File = filename:join(Folder, Name),
+    {ok, #file_info{mode = Mode}} = file:read_file_info(File),
+    ?assertEqual(8#600, Mode band 8#777),
+    {ok, Sound} = file:read_file(File),
+    IsUsed = fun(Setting, Text) -> ok = file:write_file(File, Text), Wait(Setting, 0) =:= ok end,
+    Padded = fun(Bytes) -> [Sound, binary:copy(<<" ">>, Bytes - byte_size(Sound))] end,
+    ?assert(IsUsed(Folder, Padded(16 bsl 20))),
+    ?assertNot(IsUsed(Folder, Padded((16 bsl 20) + 1))),
+    Damaged = [binary:part(Sound, 0, byte_size(Sound) - 1), "[]", "{\"instances\": [{}]}"],
+    [?assertNot(IsUsed(Folder, Each)) || Each <- Damaged],
+    ?assertNot(IsUsed("off", Sound)).
+
+with_lists(Setting, Fun) ->
+    Before = os:getenv("GRAPEVINE_LISTS", ""),
+    os:putenv("GRAPEVINE_LISTS", unicode:characters_to_list(Setting)),
+    try Fun() after os:putenv("GRAPEVINE_LISTS", Before) end.
 
 while_stopped(#{state := State}, Fun) ->
     {ok, Run} = file:read_file(filename:join(State, "run.json")),
