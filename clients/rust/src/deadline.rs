@@ -12,6 +12,10 @@ impl Deadline {
         Self(Instant::now() + time.min(LONGEST))
     }
 
+    pub fn min(self, other: Self) -> Self {
+        Self(self.0.min(other.0))
+    }
+
     pub fn left(self) -> Duration {
         self.0.saturating_duration_since(Instant::now())
     }

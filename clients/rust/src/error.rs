@@ -8,7 +8,8 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     /// The daemon has refused a request, which has changed nothing.
     Refused(Refusal),
-    /// No daemon has answered. With `was_sent` the request may have had its effect.
+    /// No daemon has answered, or the daemon does not know the outcome. With `was_sent` the request
+    /// may have had its effect.
     Unavailable { reason: String, was_sent: bool },
     /// The application has closed the client, or this part of it.
     Closed,

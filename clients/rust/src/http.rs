@@ -14,9 +14,12 @@ use std::time::Duration;
 const IDLE_CONNECTIONS_MAX: usize = 8;
 const CONNECTING_MAX: usize = 64; // At the limit, a request waits as for a daemon that is away.
 
+/// The daemon does not know whether it has made the change.
+pub const UNKNOWN_OUTCOME: u16 = 504;
+
 pub struct Http {
     pub timeout: Duration,
-    options: Options,
+    pub options: Options,
     pool: Arc<Monitor<Pool>>, // Each thread that connects has a clone.
 }
 
@@ -76,6 +79,9 @@ impl Http {
                 Err(Error::Refused(no)) if no.status == 401 && !has_new_token => {
                     has_new_token = true
                 }
+                Err(error) if error.status() == Some(UNKNOWN_OUTCOME) => {
+                    return Err(Error::Unavailable { reason: error.to_string(), was_sent: true })
+                }
                 _ => return result,
             }
             if call.deadline.left() < pause {
@@ -86,6 +92,7 @@ impl Http {
         }
     }
 
+    /// It returns each status as `Refused`, also `UNKNOWN_OUTCOME`.
     pub fn once(&self, call: &Call) -> Result<Value> {
         let result = self.open(call).and_then(|connection| self.finish(call, connection));
         if let Err(Error::Unavailable { .. } | Error::Refused(Refusal { status: 401, .. })) = result
@@ -200,6 +207,9 @@ impl Http {
         let list = match self.once(&call("GET", "/v1/overlays", Value::Null, deadline)) {
             // The caller's own request was not sent.
             Err(Error::Unavailable { reason, .. }) => return Err(unavailable(reason)),
+            Err(error) if error.status() == Some(UNKNOWN_OUTCOME) => {
+                return Err(unavailable(error))
+            }
             other => other?,
         };
         let overlays = list["overlays"].as_array().into_iter().flatten();

@@ -19,6 +19,7 @@ mod part;
 mod port_owner;
 mod queries;
 mod registration;
+mod saved_list;
 mod session;
 mod subscription;
 pub mod testing;

@@ -1,5 +1,6 @@
 //! The state of a session: its parts, and the requests that are due for them. It does no I/O.
 
+use crate::deadline::Deadline;
 use crate::lookup::Instances;
 use crate::part::{Kind, SharedPart};
 use crate::{Error, Result};
@@ -20,6 +21,8 @@ pub struct Link {
     pub failure: Option<Error>,  // The last one since the daemon had all parts.
     pub failures: u32,
     pub denial: Option<Error>, // The last attempt to open the stream got 400, 401 or 403.
+    pub is_unreachable: bool,  // The last attempt has failed without a refusal.
+    pub start_deadline: Option<Deadline>, // Nobody waits longer for the first attempt.
     pub recoveries: u64,       // How often a line has ended a silence.
     pub slots: BTreeMap<u64, Slot>,
     queue: BTreeMap<u64, u64>, // Names by ticket, until they are answered.
@@ -115,6 +118,7 @@ impl Link {
         }
         let name = self.next_number();
         part.lock().has_stream = self.stream.is_some();
+        part.lock().is_unreachable = self.is_unreachable;
         self.slots.insert(name, Slot { part: Some(part), lookup, ..Slot::default() });
         self.ready_after = self.watch(name);
         Ok((name, self.ready_after))
@@ -208,13 +212,15 @@ impl Link {
     pub fn set_stream(&mut self, stream: Option<Stream>) {
         let has_stream = stream.is_some();
         (self.stream, self.denial) = (stream, None);
+        self.is_unreachable &= !has_stream;
         self.queue.clear();
         self.slots.retain(|_, slot| slot.part.is_some());
         for slot in self.slots.values_mut() {
             (slot.ticket, slot.was_put) = (None, false);
             if let Some(part) = &slot.part {
                 part.update(|it| {
-                    (it.is_attached, it.has_list, it.has_stream) = (false, false, has_stream)
+                    (it.is_attached, it.has_list, it.has_stream) = (false, false, has_stream);
+                    it.is_unreachable = self.is_unreachable;
                 });
             }
         }

@@ -1,13 +1,15 @@
 use crate::balancer::{by_weight, Attempts, Balancer};
 use crate::error::{unavailable, CallError, Error, Result};
 use crate::part::{new_part, until_closed, Handle, Kind, Part};
-use crate::{deadline::Deadline, link::SharedLookup, Client, Instance};
+use crate::{deadline::Deadline, link::SharedLookup, saved_list::SavedList, Client, Instance};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
+
+const LIST_WAIT: Duration = Duration::from_secs(1); // Then a lookup takes the saved list.
 
 /// A copy of the chosen instances of a service. Pickers return `None` if it is empty.
 ///
@@ -19,13 +21,14 @@ pub struct Lookup {
     is_closed: AtomicBool,
 }
 
-#[derive(Default)]
 pub struct Instances {
     wanted: Value,
     available: BTreeMap<String, Arc<Instance>>, // By HOST_ID/ID.
     balancer: Balancer,
     version: u64,
     reported_outage: Option<(u64, u64)>,
+    saved: SavedList,
+    load_at: Option<Deadline>, // `None` once it has had a list, or has looked for the saved one.
 }
 
 type Locked<'a> = MutexGuard<'a, Part<Instances>>;
@@ -41,18 +44,49 @@ impl Kind for Instances {
         Some(self.wanted.clone())
     }
 
+    fn refused(&mut self) {
+        self.load_at = None;
+        self.saved.erase();
+    }
+
     fn take(&mut self, item: &Value) -> Result<()> {
         if item["type"] == "instances" {
-            let changed = Vec::<Instance>::deserialize(&item["changed"])?;
-            let removed = std::collections::HashSet::<&str>::deserialize(&item["removed"])?;
-            self.available.retain(|key, _| item["is_whole"] != true && !removed.contains(&**key));
-            let keyed = |each: Instance| (format!("{}/{}", each.host_id, each.id), Arc::new(each));
-            self.available.extend(changed.into_iter().map(keyed));
-            self.balancer
-                .update(self.available.values().filter(|it| !it.is_avoided).cloned().collect());
-            self.version += 1;
+            self.apply(item)?;
+            self.saved.save(item);
         }
         Ok(())
+    }
+}
+
+impl Instances {
+    fn new(wanted: Value, saved: SavedList, load_at: Deadline) -> Self {
+        let (available, balancer, load_at) = (BTreeMap::new(), Balancer::default(), Some(load_at));
+        Self { wanted, available, balancer, version: 0, reported_outage: None, saved, load_at }
+    }
+
+    fn apply(&mut self, item: &Value) -> Result<()> {
+        let changed = Vec::<Instance>::deserialize(&item["changed"])?;
+        let removed = std::collections::HashSet::<&str>::deserialize(&item["removed"])?;
+        self.available.retain(|key, _| item["is_whole"] != true && !removed.contains(&**key));
+        let keyed = |each: Instance| (format!("{}/{}", each.host_id, each.id), Arc::new(each));
+        self.available.extend(changed.into_iter().map(keyed));
+        self.balancer
+            .update(self.available.values().filter(|it| !it.is_avoided).cloned().collect());
+        (self.version, self.load_at) = (self.version + 1, None);
+        Ok(())
+    }
+}
+
+impl Part<Instances> {
+    /// Takes the saved list, if the daemon has had its chance.
+    fn load_if_due(&mut self) {
+        let is_due = matches!(self.kind.load_at, Some(at) if self.is_unreachable || at.is_over());
+        if is_due && self.error.is_none() {
+            self.kind.load_at = None;
+            if let Some(Err(error)) = self.kind.saved.load().map(|item| self.kind.apply(&item)) {
+                log::warn!("cannot use a saved list: {error}");
+            }
+        }
     }
 }
 
@@ -62,11 +96,18 @@ impl Client {
         let wanted = json!({"name": name, "tags": BTreeSet::from_iter(tags)});
         let (session, deadline, key) = (self.session(), self.deadline(), wanted.to_string());
         let (mut found, mut ticket) = (session.link.lock().share(&key), None);
+        let load_at = Deadline::after(LIST_WAIT);
         if found.is_none() {
-            session.start(deadline)?;
+            let mut saved = SavedList::new(&session.http.options, &wanted);
+            if let Err(error) = session.start(deadline.min(load_at)) {
+                if error.status().is_some() {
+                    saved.erase();
+                }
+                return Err(error);
+            }
             found = session.link.update(|link| {
                 link.share(&key).or_else(|| {
-                    let part = new_part("lookups", Instances { wanted, ..Instances::default() });
+                    let part = new_part("lookups", Instances::new(wanted, saved, load_at));
                     let shared = SharedLookup { key, part: part.clone(), users: 1, used_at: 0 };
                     let (number, put) = link.insert(part.clone(), Some(shared)).ok()?;
                     ticket = Some(put);
@@ -77,7 +118,11 @@ impl Client {
         let (number, part) = found.ok_or(Error::Closed)?;
         let handle = Handle { client: self.clone(), name: number, part, is_shared: true };
         let lookup = Lookup { handle, service: name.into(), is_closed: false.into() };
-        ticket.map_or(Ok(()), |ticket| lookup.handle.settle(ticket, deadline))?;
+        ticket.map_or(Ok(()), |ticket| lookup.handle.settle(ticket, deadline.min(load_at)))?;
+        if lookup.wait_until(Duration::ZERO, |_| true)?.kind.version > 0 {
+            return Ok(lookup);
+        }
+        session.start(deadline)?;
         // While the daemon is away the copy is empty and stale, which is no error.
         drop(lookup.wait_until(deadline.left(), |it| it.kind.version > 0 || !it.has_stream)?);
         Ok(lookup)
@@ -115,7 +160,7 @@ impl Lookup {
 
     /// True while the daemon does not keep the copy current.
     pub fn is_stale(&self) -> bool {
-        self.is_closed.load(SeqCst) || self.inspect().1.is_some()
+        self.is_closed.load(SeqCst) || self.inspect(Instant::now()).1.is_some()
     }
 
     pub fn instances(&self) -> Vec<Arc<Instance>> {
@@ -175,26 +220,50 @@ impl Lookup {
         }
     }
 
+    /// Takes the saved list meanwhile.
     fn wait_until(
         &self,
         timeout: Duration,
         is_done: impl Fn(&Part<Instances>) -> bool,
     ) -> Result<Locked<'_>> {
-        let part = self.handle.wait(timeout, |it| self.is_closed.load(SeqCst) || is_done(it))?;
+        let is_over = |it: &Part<Instances>| self.is_closed.load(SeqCst) || is_done(it);
+        let mut part = self.handle.wait(timeout, |it| it.kind.load_at.is_some() || is_over(it))?;
+        // That has not waited if the saved list may still be needed.
+        if let Some(load_at) = part.kind.load_at {
+            drop(part);
+            let deadline = Deadline::after(timeout);
+            drop(self.handle.wait(deadline.min(load_at).left(), |it| {
+                it.kind.load_at.is_none() || it.is_unreachable || is_over(it)
+            })?);
+            self.handle.part.update(Part::load_if_due);
+            part = self.handle.wait(deadline.left(), is_over)?;
+        }
         (!self.is_closed.load(SeqCst)).then_some(part).ok_or(Error::Closed)
     }
 
     /// A stale list comes with two numbers. It cannot become fresh without a change of one of them.
-    fn inspect(&self) -> (Locked<'_>, Option<(u64, u64)>) {
+    fn inspect(&self, now: Instant) -> (Locked<'_>, Option<(u64, u64)>) {
         let (link, part) = (self.handle.client.session().link.lock(), self.handle.part.lock());
-        let is_fresh = part.has_list && part.error.is_none() && link.is_fresh(Instant::now());
+        let is_fresh = part.has_list && part.error.is_none() && link.is_fresh(now);
         let outage = (!is_fresh).then_some((part.kind.version, link.recoveries));
         (part, outage)
     }
 
     /// Also returns whether the list is stale, and warns of that once.
     fn use_list(&self) -> (Locked<'_>, bool) {
-        let (mut part, outage) = self.inspect();
+        let now = Instant::now();
+        let (mut part, mut outage) = self.inspect(now);
+        // This also holds while there is no list.
+        if now >= part.kind.saved.touch_at {
+            drop(part);
+            self.handle.part.update(|it| {
+                it.load_if_due();
+                if it.kind.load_at.is_none() {
+                    it.kind.saved.touch();
+                }
+            });
+            (part, outage) = self.inspect(now);
+        }
         if outage.is_some() && part.kind.reported_outage != outage {
             part.kind.reported_outage = outage;
             drop(part);

@@ -78,11 +78,15 @@ impl Options {
         problem.is_empty().then_some(self).ok_or_else(|| Error::Invalid(problem.into()))
     }
 
+    pub(crate) fn given_token(&self) -> Result<Option<Token>> {
+        match &self.token_file {
+            Some(path) if self.token.is_none() => read_token(path).map(Some),
+            _ => Ok(self.token.clone().map(|text| Token { text, daemon_user: None })),
+        }
+    }
+
     pub(crate) fn find(&self) -> Result<Endpoint> {
-        let token = match &self.token_file {
-            Some(path) if self.token.is_none() => Some(read_token(path)?),
-            _ => self.token.clone().map(|text| Token { text, daemon_user: None }),
-        };
+        let token = self.given_token()?;
         if let Some(url) = &self.url {
             return Ok(Endpoint { url: url.trim_end_matches('/').into(), token });
         }

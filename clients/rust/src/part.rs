@@ -10,6 +10,8 @@ pub trait Kind: Send + 'static {
     /// `None`: do not put it now.
     fn body(&self) -> Option<Value>;
     fn accepted(&mut self, _body: &Value, _answer: &Value) {}
+    /// The daemon has refused the part, or the token.
+    fn refused(&mut self) {}
     fn take(&mut self, item: &Value) -> Result<()>;
 }
 
@@ -18,7 +20,8 @@ pub struct Part<K: ?Sized> {
     pub is_attached: bool, // The daemon has it in the current session.
     pub is_deleted: bool,  // The daemon has confirmed that.
     pub has_stream: bool,
-    pub has_list: bool, // The present stream has brought it a list of instances.
+    pub is_unreachable: bool, // As in the `Link`.
+    pub has_list: bool,       // The present stream has brought it a list of instances.
     pub error: Option<Error>,
     pub kind: K,
 }
@@ -31,6 +34,7 @@ pub fn new_part<K>(route: &'static str, kind: K) -> SharedPart<K> {
         is_attached: false,
         is_deleted: false,
         has_stream: false,
+        is_unreachable: false,
         has_list: false,
         error: None,
         kind,

@@ -4,7 +4,7 @@
 use crate::connection::read_line;
 use crate::deadline::Deadline;
 use crate::error::{unavailable, Error, Result};
-use crate::http::{call, cut, escape, no_answer, pause_after, Http};
+use crate::http::{call, cut, escape, no_answer, pause_after, Http, UNKNOWN_OUTCOME};
 use crate::link::{Job, Link, Request, Stream};
 use crate::monitor::{lock, spawn, Monitor};
 use serde_json::Value;
@@ -15,6 +15,7 @@ use std::{io::BufReader, mem, net::TcpStream};
 
 const SILENCE_MAX: Duration = Duration::from_secs(45); // Then the stream counts as lost.
 const OLD_HEARTBEAT: Duration = Duration::from_secs(15); // Of a daemon that does not state its own.
+const START_TIME_MAX: Duration = Duration::from_secs(2); // A hung daemon delays a start so long.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
 pub struct Session {
@@ -34,7 +35,7 @@ impl Session {
         Self { http, link: Monitor::default(), threads: Mutex::default() }
     }
 
-    /// Waits for the first attempt to open the stream.
+    /// Waits for the first attempt to open the stream, until that is `START_TIME_MAX` old.
     pub fn start(self: &Arc<Self>, deadline: Deadline) -> Result<()> {
         let mut threads = lock(&self.threads);
         self.http.check_open()?;
@@ -44,15 +45,19 @@ impl Session {
         }
         drop(threads);
         let is_over = |it: &Link| it.is_closed || it.stream.is_some() || it.failure.is_some();
-        self.link.wait(deadline.left(), is_over).denial.clone().map_or(Ok(()), Err)
+        let last = *self.link.lock().start_deadline.get_or_insert(Deadline::after(START_TIME_MAX));
+        self.link.wait(deadline.min(last).left(), is_over).denial.clone().map_or(Ok(()), Err)
     }
 
     pub fn ready(self: &Arc<Self>, deadline: Deadline) -> Result<()> {
         self.start(deadline)?;
-        let link = self.link.wait(deadline.left(), |it| it.is_closed || it.has_all_parts());
+        // The first attempt can still be refused after `start` has stopped waiting for it.
+        let is_over = |it: &Link| it.is_closed || it.has_all_parts() || it.denial.is_some();
+        let link = self.link.wait(deadline.left(), is_over);
         match &link.failure {
             _ if link.is_closed => Err(Error::Closed),
             _ if link.has_all_parts() => Ok(()),
+            Some(error) if link.denial.is_some() => Err(error.clone()),
             Some(error) => Err(unavailable(format!("not connected: {error}"))),
             None => Err(unavailable("the daemon is silent")),
         }
@@ -118,7 +123,10 @@ impl Session {
                 return Err(no)
             }
             (Err(no), part) => {
-                part.into_iter().for_each(|part| part.update(|it| it.error = Some(no.clone())));
+                if let Some(part) = part {
+                    part.lock().kind.refused();
+                    part.update(|it| it.error = Some(no.clone()));
+                }
                 let has_caller = matches!(link.slots.get(name), Some(slot) if slot.watchers > 0);
                 link.forget(*name);
                 drop(link);
@@ -148,6 +156,11 @@ impl Session {
                 return false; // The first reason counts.
             }
             link.stream.iter().for_each(|it| cut(&it.socket));
+            link.is_unreachable =
+                id.is_none() && matches!(error.status(), None | Some(UNKNOWN_OUTCOME));
+            if id.is_none() && matches!(error.status(), Some(401 | 403)) {
+                link.slots.values().flat_map(|it| &it.part).for_each(|it| it.lock().kind.refused());
+            }
             link.set_stream(None);
             let is_denial = id.is_none() && matches!(error.status(), Some(400 | 401 | 403));
             link.denial = is_denial.then(|| error.clone());

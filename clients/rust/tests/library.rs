@@ -5,9 +5,10 @@ use grapevine::{Handler, Health, Lookup, Registration, Subscription};
 use serde_json::{json, Value};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
+use std::os::unix::fs::MetadataExt;
 use std::sync::{mpsc, Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::{env, fs, thread};
 
 const PATIENCE: Duration = Duration::from_secs(40);
 
@@ -17,10 +18,12 @@ fn _threads_can_share(
     all
 }
 
-/// One test counts the threads and descriptors of the process.
+/// One test counts the threads and descriptors of the process, and another changes its variables.
 fn alone() -> MutexGuard<'static, ()> {
     static ALONE: Mutex<()> = Mutex::new(());
-    ALONE.lock().unwrap_or_else(PoisonError::into_inner)
+    let guard = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+    env::set_var("GRAPEVINE_LISTS", "off");
+    guard
 }
 
 fn until(mut is_true: impl FnMut() -> bool) {
@@ -223,6 +226,37 @@ fn a_client_keeps_128_dropped_lookups() -> Result<()> {
     closed.close();
     assert_eq!((closed.wait(1, PATIENCE), equal.wait(1, PATIENCE)), (Err(Error::Closed), Ok(true)));
     assert!(client.lookup("web", &["0"])?.pick().is_none());
+    Ok(())
+}
+
+#[test]
+fn only_a_sound_saved_list_is_used() -> Result<()> {
+    let (_alone, mut group) = (alone(), Group::start(1)?);
+    let (folder, client) = (group.state(0).join("lists"), group.client(0)?);
+    let _listed = client.register(Service::new("web"))?;
+    assert!(group.client(0)?.lookup("web", &[])?.wait(1, PATIENCE)?);
+    assert!(fs::metadata("off").is_err());
+    env::set_var("GRAPEVINE_LISTS", &folder);
+    assert!(group.client(0)?.lookup("web", &[])?.wait(1, PATIENCE)?);
+    group.kill(0);
+
+    let file = fs::read_dir(folder).unwrap().next().unwrap().unwrap().path();
+    assert_eq!(fs::metadata(&file).unwrap().mode() & 0o777, 0o600);
+    let sound = fs::read_to_string(&file).unwrap();
+    let is_used = |content: &str| -> Result<bool> {
+        fs::write(&file, content).unwrap();
+        Ok(group.client(0)?.lookup("web", &[])?.pick().is_some())
+    };
+    let padded = |bytes: usize| sound.clone() + &" ".repeat(bytes - sound.len());
+    assert!(is_used(&padded(16 << 20))?);
+    assert!(!is_used(&padded((16 << 20) + 1))?);
+    for damaged in [&sound[..sound.len() - 1], "[]", r#"{"instances": [{}]}"#] {
+        assert!(!is_used(damaged)?);
+    }
+    assert!(is_used(&sound)?);
+    assert_eq!(fs::read_to_string(&file).unwrap(), sound);
+    env::set_var("GRAPEVINE_LISTS", "off");
+    assert!(!is_used(&sound)?);
     Ok(())
 }
 
