@@ -37,7 +37,7 @@ save(#{is_whole := IsWhole, removed := Removed, json := Changed}, Saved) ->
     Old = Saved#saved.instances,
     Kept = if IsWhole; Old =:= unknown -> #{}; true -> maps:without(Removed, Old) end,
     Next = Saved#saved{instances = maps:merge(Kept, by_key(Changed))},
-    guarded(fun() -> write(Next) end, ok),
+    ok = guarded(fun() -> write(Next) end, ok),
     Next.
 
 -spec erase(saved()) -> saved().
@@ -113,24 +113,27 @@ write(#saved{folder = Folder, instances = Instances} = Saved) when map_size(Inst
     _ = [delete(path(Saved)) || has_folder(Folder)],
     ok;
 write(#saved{folder = Folder, instances = Instances} = Saved) ->
-    case file:make_dir(Folder) of
-        ok -> must(file:change_mode(Folder, 8#700), Folder);
-        {error, eexist} -> ok;
-        Error -> must(Error, Folder)
-    end,
+    ok = must(make_folder(Folder), Folder),
     true = has_folder(Folder),
     Path = path(Saved),
     Draft = <<Path/binary, ".", (binary:encode_hex(crypto:strong_rand_bytes(8)))/binary>>,
     Text = grapevine_json:encode(#{instances => maps:values(Instances)}),
     try
-        must(file:write_file(Draft, Text, [raw, exclusive]), Draft),
-        must(file:change_mode(Draft, 8#600), Draft),
-        must(file:rename(Draft, Path), Path)
+        ok = must(file:write_file(Draft, Text, [raw, exclusive]), Draft),
+        ok = must(file:change_mode(Draft, 8#600), Draft),
+        ok = must(file:rename(Draft, Path), Path)
     after
         delete(Draft)
     end,
     _ = [sweep(Folder) || is_first(sweep)],
     ok.
+
+make_folder(Folder) ->
+    case file:make_dir(Folder) of
+        ok -> file:change_mode(Folder, 8#700);
+        {error, eexist} -> ok;
+        Error -> Error
+    end.
 
 %% It spares files that no library has named, in case the folder has other uses.
 sweep(Folder) ->
@@ -158,7 +161,7 @@ status(Path) ->
 delete(Path) ->
     case file:delete(Path, [raw]) of
         {error, enoent} -> ok;
-        Result -> must(Result, Path)
+        Result -> ok = must(Result, Path)
     end.
 
 must(ok, _) -> ok;
