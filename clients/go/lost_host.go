@@ -11,7 +11,8 @@ import (
 // An instance that has left the list may be draining, or its host may be lost. New connections show
 // the difference. TCP's own timeouts would need the socket, which a user's dialer can hide.
 const (
-	probeInterval   = time.Second
+	probeInterval   = 500 * time.Millisecond
+	probeTimeMax    = 1250 * time.Millisecond // TCP repeats a lost first packet after one second.
 	failedProbesMax = 2
 )
 
@@ -102,7 +103,7 @@ func (l *list) updateWatches(at target, isLost bool) (mustContinue bool) {
 
 // isUnreachable is false after a refusal, which shows that the host lives.
 func isUnreachable(ctx context.Context, dial dialer, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeMax)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeMax)
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { // The field Dial of a transport ignores the context.

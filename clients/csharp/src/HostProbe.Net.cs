@@ -9,13 +9,13 @@ namespace Grapevine {
   /// <summary>Finds out whether the host of an instance is lost, by connecting to it. TCP's own
   /// timeouts cannot be set on every stream that a ConnectCallback may return.</summary>
   internal sealed class HostProbe(Func<int, CancellationToken, Task<Stream>> connect) {
-    private const int ConnectMsMax = 2000; // Enough for one lost packet.
-    private const int IntervalMs = 1000;
+    private const int ConnectMsMax = 1250; // TCP repeats a lost first packet after one second.
+    private const int IntervalMs = 500;
     private readonly object guard = new();
     private Task<bool> running;
 
-    /// <summary>All attempts share a probe. For a living host it takes a second, so the caller can
-    /// ask again at once.</summary>
+    /// <summary>All attempts share a probe. For a living host it takes the interval, so the caller
+    /// can ask again at once.</summary>
     public Task<bool> IsLost(int port, Action<Exception> report) {
       lock (guard) {
         if (running is not { IsCompleted: false }) running = Task.Run(() => Probe(port, report));

@@ -2,7 +2,8 @@
 import { connect } from "node:net";
 
 export const CONNECT_MS = 2000; // TCP repeats a lost first packet after one second.
-const INTERVAL_MS = 1000;
+const PROBE_MS = 1250; // Callers wait for the verdict.
+const INTERVAL_MS = 500;
 const FAILURES_MAX = 2;
 const UNREACHABLE = new Set(["EHOSTUNREACH", "ENETUNREACH", "ETIMEDOUT"]);
 
@@ -39,7 +40,7 @@ class Probe {
   }
 
   async #connect(): Promise<void> {
-    const result = await tryToConnect(this.target, CONNECT_MS);
+    const result = await tryToConnect(this.target, PROBE_MS);
     this.#failures = result === "unreachable" ? this.#failures + 1 : 0;
     if (this.#failures >= FAILURES_MAX) for (const onLost of [...this.listeners]) onLost();
   }

@@ -17,13 +17,13 @@ import java.util.concurrent.ConcurrentHashMap;
  * sockets, so TCP's own timeouts cannot be set.
  */
 final class HostProbes {
-  private static final int CONNECT_MS_MAX = 2000; // Enough for one lost packet.
-  private static final Duration INTERVAL = Duration.ofSeconds(1);
+  private static final int CONNECT_MS_MAX = 1250; // TCP repeats a lost packet after one second.
+  private static final Duration INTERVAL = Duration.ofMillis(500);
   private final Map<String, CompletableFuture<Boolean>> running = new ConcurrentHashMap<>();
 
   /**
-   * All attempts at one address share a probe. For a living host it takes a second, so the caller
-   * can ask again at once.
+   * All attempts at one address share a probe. For a living host it takes the interval, so the
+   * caller can ask again at once.
    */
   CompletableFuture<Boolean> isLost(Instance instance) {
     var result = new CompletableFuture<Boolean>();
