@@ -25,5 +25,13 @@ message=$(jq -c '
        "Problems now: \(.new.problems | length)"]
     | {text: (join("\n") | escaped)}')
 [ -n "$message" ] || exit 0
-printf '%s' "$message" | curl --config "$1" --fail --silent --show-error --max-time 20 \
-    --header 'Content-Type: application/json' --data-binary @- --output /dev/null
+# A redirect is no delivery: curl would follow most of them with a GET, without the message.
+status=$(printf '%s' "$message" | curl --config "$1" --no-location --silent --show-error \
+    --max-time 20 --header 'Content-Type: application/json' --data-binary @- \
+    --output /dev/null --write-out '%{http_code}')
+case $status in
+    2??) exit 0 ;;
+    3??) echo "the webhook redirects with $status: write its final URL into $1" >&2 ;;
+    *) echo "the webhook answers with $status" >&2 ;;
+esac
+exit 1

@@ -90,6 +90,37 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class Answering(Webhook):
+    """Answers with the status in its path, and names the path of a success as the location."""
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["content-length"]))
+        self.do_GET()
+
+    def do_GET(self):
+        self.send_response(int(self.path[1:]))
+        self.send_header("location", "/200")
+        self.end_headers()
+
+
+class Delivery(unittest.TestCase):
+    def test_only_a_success_of_the_post_is_a_delivery(self):
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Answering))
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "curlrc"
+        change = {"changes": [{"kind": "removed", "old": {"text": "x"}}], "new": {"problems": []}}
+        # With `location`, curl would follow a 302 with a GET, which has no message.
+        for more in ("", "location\n"):
+            for status in (200, 204, 301, 302, 303, 307, 308, 404, 500):
+                config.write_text(f'url = "http://127.0.0.1:{server.server_port}/{status}"\n'
+                                  f'noproxy = "*"\n{more}')
+                done = subprocess.run([EXAMPLE / "post-problems.sh", config], text=True,
+                                      input=json.dumps(change), capture_output=True, check=False)
+                self.assertEqual(done.returncode == 0, status < 300, (status, more, done.stderr))
+                self.assertTrue(status < 300 or str(status) in done.stderr, done.stderr)
+
+
 class Group(RenderTest):
     """Three hosts, so that the survivors of a death are not alone."""
 
