@@ -1,7 +1,9 @@
 """The templates of examples/ with HAProxy, nginx and Prometheus."""
 
+import collections
 import http.client
 import http.server
+import re
 import shutil
 import socket
 import subprocess
@@ -18,6 +20,7 @@ EXAMPLES = CHECKOUT / "examples"
 sys.path.append(str(EXAMPLES / "haproxy"))
 from demo import copy_example
 
+GUIDE = (CHECKOUT / "docs/guide/load-balancers.md").read_text()
 ODD = "a \"b\" 'c' \\ #;{}\\"
 NGINX = """daemon off; pid nginx.pid; error_log stderr; events {}
 http {
@@ -43,19 +46,31 @@ class Backend(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def haproxy_worker(render):
+    with socket.socket(socket.AF_UNIX) as admin:
+        admin.connect(str(render.folder / "admin.sock"))
+        admin.sendall(b"show info\n")
+        return re.search("^Pid: (.*)", admin.makefile().read(), re.M)[1]
+
+
 class Examples(RenderTest):
     def setUp(self):
         self.port = free_port(socket.SOCK_STREAM)
+        self.ports = {}
         self.put("odd", ODD)
 
-    def backend(self, name):
+    def backend(self, name, weight=1):
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Backend))
         server.name = name
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         self.addCleanup(server.shutdown)
-        self.ask("PUT", f"/services/{name}",
-                 {"name": "web", "port": server.server_port, "tags": ["metrics"]})
+        self.ports[name] = server.server_port
+        self.register(name, weight)
         self.addCleanup(self.one.ask_overlay, "DELETE", f"/services/{name}")
+
+    def register(self, name, weight):
+        self.ask("PUT", f"/services/{name}",
+                 {"name": "web", "port": self.ports[name], "tags": ["metrics"], "weight": weight})
 
     def get(self, path="/"):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=10)
@@ -67,6 +82,93 @@ class Examples(RenderTest):
         finally:
             connection.close()
 
+    def expect_canary(self, expected, requests):
+        """A round that was under way when the weights changed can shift one request."""
+        answers = collections.Counter(self.get() for _ in range(requests))
+        self.assertEqual(set(answers), {"stable 7\n", "canary 7\n"})
+        self.assertAlmostEqual(answers["canary 7\n"], expected, delta=1)
+
+    def haproxy_example(self):
+        render = self.renderer("")
+        copy_example(render.folder, f"127.0.0.1:{self.port}")
+        return render
+
+    def start_haproxy(self, render):
+        process = render.spawn("haproxy", "-W", "-f", render.folder / "haproxy.cfg",
+                               "-p", render.folder / "haproxy.pid", log="haproxy.log")
+        render.wait(self.get)
+        return process
+
+    def nginx_example(self, render):
+        """Returns the command of nginx, and the example's configuration for it."""
+        nginx = ["nginx", "-p", str(render.folder), "-c", "nginx.conf", "-e", "stderr"]
+        config = (EXAMPLES / "nginx/render.toml").read_text().replace("/etc/nginx/conf.d/", "")
+        config = config.replace('["nginx"', str(nginx)[:-1]).replace("/run/", "") + QUICK
+        shutil.copy(EXAMPLES / "nginx/reload-nginx.sh", render.folder)
+        render.write("nginx.conf", NGINX % self.port)
+        render.write("web-upstream.conf", f"upstream web {{ server unix:{render.folder}/none; }}")
+        return nginx, config
+
+    def test_haproxy_follows_weights_without_a_reload_and_keeps_them_over_a_restart(self):
+        render = self.haproxy_example()
+        self.backend("stable")
+        render.run("--once")
+        haproxy = self.start_haproxy(render)
+        worker = haproxy_worker(render)
+        self.backend("canary")
+        # In the last two, HAProxy gets 256 and 64, and then 256 and its smallest weight.
+        for stable, canary, share in ((99, 1, 100), (60000, 15000, 5), (65535, 1, 257)):
+            self.register("stable", stable)
+            self.register("canary", canary)
+            render.run("--once")
+            self.expect_canary(max(2, 100 // share), max(2 * share, 100))
+        self.assertEqual(haproxy_worker(render), worker)
+        haproxy.terminate()
+        haproxy.wait()
+        self.start_haproxy(render)
+        self.expect_canary(2, 514)
+
+    def test_haproxy_follows_a_template_that_has_weights_of_its_own(self):
+        render = self.haproxy_example()
+        template = render.read("haproxy.cfg.mustache")
+        render.write("haproxy.cfg.mustache", re.sub(
+            r"(\{\{endpoint\}\}|127.0.0.1:1).*?( disabled)?$", r"\1 weight 7\2", template,
+            flags=re.M))
+        self.backend("stable", 65535)
+        render.run("--once")
+        self.start_haproxy(render)
+        worker = haproxy_worker(render)
+        self.backend("canary")
+        render.run("--once")
+        self.expect_canary(10, 20)
+        self.assertEqual(haproxy_worker(render), worker)
+
+    def test_nginx_follows_weights(self):
+        render = self.renderer("")
+        nginx, config = self.nginx_example(render)
+        render.write("render.toml", config)
+        render.write("odd.conf", "return 200 odd;")
+        render.spawn(*nginx, log="nginx.log")
+        render.wait(lambda: self.get("/odd") == "odd")
+        self.backend("stable", 99 * 600)
+        self.backend("canary", 600)
+        render.run("--once")
+        self.expect_canary(2, 200)
+
+    def test_haproxy_follows_srv_records_with_the_lines_of_the_guide(self):
+        lines, = re.findall(r"^```text\n(resolvers .*?)^```", GUIDE, re.M | re.S)
+        daemon = self.enterContext(self.agent("asked", *self.seed, "--dns-bind", "127.0.0.1:0"))
+        render = self.renderer("")
+        render.write("haproxy.cfg", lines.replace("127.0.0.1:8600", daemon.run_file["dns"])
+                     .replace("bind :8000", f"bind 127.0.0.1:{self.port}"))
+        # HAProxy divides them by 256.
+        self.backend("stable", 9 * 256)
+        self.backend("canary", 256)
+        self.start_haproxy(render)
+        render.wait(lambda: self.get() == "canary 7\n")
+        render.wait(lambda: self.get() == "stable 7\n")
+        self.expect_canary(5, 50)
+
     def test_haproxy_loses_a_host_without_a_reload(self):
         said = subprocess.check_output([sys.executable, EXAMPLES / "haproxy/demo.py"], text=True,
                                        preexec_fn=end_with_parent)
@@ -74,8 +176,7 @@ class Examples(RenderTest):
         self.assertRegex(said, r"\n[01] of \d+ requests failed\nHAProxy was not reloaded")
 
     def test_haproxy_is_reloaded_for_more_slots(self):
-        render = self.renderer("")
-        copy_example(render.folder, f"127.0.0.1:{self.port}")
+        render = self.haproxy_example()
         render.write("render.toml", render.read("render.toml") + 'read.k.keys = "od"')
         render.write("haproxy.cfg.mustache", render.read("haproxy.cfg.mustache") +
                      'http-request return content-type a/b string "{{k.d.value}}" if { path /o }\n')
@@ -93,15 +194,10 @@ class Examples(RenderTest):
 
     def test_nginx_follows_and_refuses_a_wrong_file(self):
         render = self.renderer("")
-        nginx = ["nginx", "-p", str(render.folder), "-c", "nginx.conf", "-e", "stderr"]
-        config = (EXAMPLES / "nginx/render.toml").read_text().replace("/etc/nginx/conf.d/", "")
-        config = config.replace('["nginx"', str(nginx)[:-1]).replace("/run/", "") + QUICK
-        shutil.copy(EXAMPLES / "nginx/reload-nginx.sh", render.folder)
+        nginx, config = self.nginx_example(render)
         render.write("render.toml", '[template.odd]\ntarget = "odd.conf"\nformat = "nginx"\n'
                      'read.k.keys = "od"\ntext = \'return 200 "{{k.d.value}}";\'')
         render.run("--once")
-        render.write("nginx.conf", NGINX % self.port)
-        render.write("web-upstream.conf", f"upstream web {{ server unix:{render.folder}/none; }}")
         render.spawn(*nginx, log="nginx.log")
         render.wait(lambda: self.get("/odd") == ODD)
         render.write("render.toml", config)
