@@ -12,7 +12,12 @@ import urllib.request
 
 from daemons import PATIENCE, Daemon, end_with_parent, until
 
-GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guide/services.md"
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+
+
+def jobs_of_the_manual():
+    return [job for page in sorted(DOCS.rglob("*.md"))
+            for job in re.findall(r"^  - job_name:.*\n(?:    .*\n)*", page.read_text(), re.M)]
 
 
 class Metrics(http.server.BaseHTTPRequestHandler):
@@ -24,6 +29,21 @@ class Metrics(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class Manual(unittest.TestCase):
+    def test_all_its_jobs_fit_into_one_configuration(self):
+        jobs = jobs_of_the_manual()
+        self.assertGreaterEqual(len(jobs), 4)
+        # Debian's Prometheus lacks consul_sd. test_clients.py gives that job to another one.
+        text = re.sub(r"consul_sd_configs:\n +- server: (.*)", r"static_configs: [targets: [\1]]",
+                      "".join(jobs))
+        with tempfile.NamedTemporaryFile("w") as file:
+            print("scrape_configs:", re.sub(r"/etc/prometheus/[\w.-]+", file.name, text), sep="\n",
+                  file=file, flush=True)
+            done = subprocess.run(["promtool", "check", "config", file.name], text=True,
+                                  capture_output=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
 class Prometheus(unittest.TestCase):
@@ -38,7 +58,8 @@ class Prometheus(unittest.TestCase):
 
     def configuration(self):
         """That of the guide, for this daemon, and quicker."""
-        text = re.search(r"^```text\n(scrape_configs:.*?)^```", GUIDE.read_text(), re.M | re.S)[1]
+        guide = (DOCS / "guide/services.md").read_text()
+        text = re.search(r"^```text\n(scrape_configs:.*?)^```", guide, re.M | re.S)[1]
         text = text.replace("http://127.0.0.1:9470", self.daemon.url)
         text = text.replace("/etc/prometheus/grapevine-token", str(self.daemon.state / "token"))
         text = text.replace("      - url:", "      - refresh_interval: 1s\n        url:")
