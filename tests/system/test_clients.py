@@ -183,6 +183,22 @@ class Clients(Case):
             self.assertTrue(all(TWO in seen for seen in self.history(name)),
                             f"{name} lost an instance that always worked: {self.log(name)}")
 
+    @unittest.skipUnless(WITH_ALL, "only ./dev test consul-clients fetches Traefik")
+    def test_traefik_takes_weights_from_the_label_of_the_guide(self):
+        one = self.start("one", "--consul-bind", bind=f"{ONE}:9471")
+        label, = re.findall(r"`(traefik\S+weight)`",
+                            (CHECKOUT / "docs/guide/containers.md").read_text())
+        for name, weight in (("stable", 9), ("canary", 1)):
+            self.ok(one, "service", "register", "web", "--id", name, "--tag", f"{label}={weight}",
+                    "--port", self.serve(ONE, {"/": name}).server_port,
+                    "--tag", "traefik.enable=true",
+                    "--tag", "traefik.http.routers.web.rule=Path(`/`)")
+        self.launch("traefik", BUILT / "programs/bin/traefik", "--configFile",
+                    self.write("traefik.yml", example("containers.md", "entryPoints")))
+        self.becomes(lambda: subprocess.run(
+            ["curl", "--silent", "--noproxy", "*", *["127.0.0.1:8000"] * 20], text=True,
+            capture_output=True, check=False).stdout.count("canary"), 2)
+
     def test_other_hosts_get_less(self):
         one = self.start("one", "--dns-bind", f"{ONE}:0", "--dns-networks", f"{TWO}/32",
                          "--consul-bind", f"{ONE}:0")
