@@ -1,5 +1,5 @@
 # Three daemons on a bridge network. See packaging/README.md.
-name: grapevine
+# The project has no `name`, because Debian 12's Compose 1.29 refuses that key.
 x-daemon: &daemon
   image: localhost/grapevine:0.4.0
   environment:
@@ -24,6 +24,6 @@ services:
     hostname: gamma
     volumes: ["gamma:/var/lib/grapevine"]
 volumes:
-  alpha:
-  beta:
-  gamma:
+  alpha: {name: grapevine_alpha}
+  beta: {name: grapevine_beta}
+  gamma: {name: grapevine_gamma}
