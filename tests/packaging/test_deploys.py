@@ -35,6 +35,23 @@ REQUESTS_PER_SECOND = 200
 # Gunicorn's worker runs this at its exit. Its port stays open meanwhile, and nobody answers.
 SLOW_STOP = "import atexit, time; atexit.register(time.sleep, {seconds})"
 DROP_INS = "/etc/systemd/system/web.service.d"
+# Calls that are newer than Linux 4.18. No group of the systemd of RHEL 8 has them.
+NEWER_CALLS = ("pidfd_send_signal io_uring_setup io_uring_enter io_uring_register pidfd_open "
+               "clone3 close_range openat2 pidfd_getfd faccessat2 process_madvise epoll_pwait2 "
+               "futex_waitv")
+# As many classical daemons do, it writes its PIDFile after the first process has ended. It waits
+# for /run/late.go, so that the test decides how late that is.
+LATE_FORKER = """import os, socket, time
+if os.fork():
+    os._exit(0)
+os.setsid()
+while not os.path.exists("/run/late.go"):
+    time.sleep(0.02)
+server = socket.create_server(("", 8084))
+print(os.getpid(), file=open("/run/late.pid", "w"), flush=True)
+while True:
+    server.accept()[0].close()
+"""
 RESOURCES = contextlib.ExitStack()
 
 
@@ -136,6 +153,7 @@ def ends_with(shown: str, expected: str) -> bool:
 def site() -> Site:
     made = Site()
     made.follow_tutorial()
+    made.machines["gamma"].run("apt-get install -y bind9-dnsutils")
     return made
 
 
@@ -251,6 +269,69 @@ def test_a_drop_in_for_a_unit_that_forks_and_has_its_own_stop() -> None:
         systemctl restart grapevine; grapevine service wait ng; systemctl disable --now nginx""")
 
 
+def test_a_drop_in_for_a_unit_that_writes_its_pid_file_late() -> None:
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    (alpha.root / "srv/late.py").write_text(LATE_FORKER)
+    alpha.run("""cd /etc/systemd/system; mkdir late.service.d
+        printf '%s\n' [Service] Type=forking PIDFile=/run/late.pid \
+            'ExecStart=python3 /srv/late.py' > late.service
+        grapevine service unit late --port 8084 --tcp > late.service.d/grapevine.conf
+        systemctl daemon-reload""")
+    listed = "dig @127.0.0.1 -p 8600 +short late.service.grapevine.internal SRV"
+    for end in ("systemctl stop late", "systemctl kill -s KILL --kill-whom=main late"):
+        alpha.run("rm -f /run/late.go; systemctl --no-block start late")
+        alpha.shows("ExecStartPost has ended before there is a PIDFile",
+                    "systemctl show --value -p SubState,ControlPID late", "0 start-post")
+        alpha.run("touch /run/late.go")
+        gamma.shows("it is listed", listed, "1 1 8084 alpha.node.grapevine.internal.")
+        alpha.shows("the unit runs", "systemctl is-active late", "active")
+        alpha.shows("the daemon watches the main process", 'grapevine service results late --json |'
+                    ' grep -q "\\"$(cat /run/late.pid)\\"" && echo yes', "yes")
+        alpha.shows("nothing has crashed", "grapevine history late | sed -n /crashed/p", "")
+        alpha.run(end)
+        gamma.shows(f"it is not listed after `{end}`", listed, "")
+    alpha.run("systemctl start late; grapevine service wait late; systemctl stop late")
+
+
+def test_a_unit_that_was_printed_again_with_another_port() -> None:
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    write = ("grapevine service unit moved --port {0} --http / -- gunicorn --chdir /srv web:app "
+             "--bind :{0} > /etc/systemd/system/moved.service; systemctl daemon-reload").format
+    listed = "dig @127.0.0.1 -p 8600 +short moved.service.grapevine.internal SRV | cut -d' ' -f3"
+    alpha.run(f"{write(8085)}; systemctl start moved")
+    gamma.shows("the old port is listed", listed, "8085")
+    alpha.run(f"{write(8086)}; systemctl stop moved")
+    check(not gamma.run(listed), "it is not listed when its stop returns")
+    left = alpha.run("grapevine service list --here")
+    check("moved" not in left, "the stop has removed the old instance", left)
+    alpha.run("systemctl start moved")
+    gamma.shows("the new port is listed", listed, "8086")
+    alpha.run(f"{write(8087)}; systemctl restart moved")
+    gamma.shows("a restart changes the port too", listed, "8087")
+    alpha.shows("no stop was a crash", "grapevine history moved | sed -n /crashed/p", "")
+    alpha.run("systemctl stop moved")
+
+
+def test_the_units_work_where_systemd_knows_no_newer_system_call() -> None:
+    """A call that is taken out of a unit's list gets the answer of one that was never in it."""
+    alpha = site().machines["alpha"]
+    units = [file.name for file in package.HERE.glob("*.service")
+             if "SystemCallFilter=" in file.read_text()]
+    check(units == ["grapevine.service"], "only the daemon's unit has a list of calls", units)
+    drop_in, job = "/run/systemd/system/grapevine.service.d", "/etc/grapevine/services.d/job.toml"
+    # bash asks faccessat2 whether a file is readable.
+    alpha.run(f"""mkdir -p {drop_in}
+        printf '[Service]\nSystemCallFilter=~{NEWER_CALLS}\n' > {drop_in}/old.conf
+        printf '%s\n' 'name = "job"' '[[checks]]' 'type = "script"' \
+            'command = ["/bin/bash", "-c", "test -r /etc/passwd || exit 2"]' > {job}
+        systemctl daemon-reload; systemctl reset-failed; systemctl restart grapevine
+        systemctl reload grapevine; systemctl restart web""")
+    alpha.shows("the checks of a script and of a process pass",
+                "grapevine service list --here | grep -cE '^(job|web) .*passing'", "2")
+    alpha.run(f"""rm {drop_in}/old.conf {job}; systemctl daemon-reload; systemctl restart grapevine
+        grapevine service wait web --count 2 --readers""")
+
+
 def test_a_reload_fails_for_a_bad_service_file() -> None:
     alpha, file = site().machines["alpha"], "/etc/grapevine/services.d/db.toml"
     alpha.run(f"""printf 'name = "db"\nport = 5432\n' > {file}; systemctl reload grapevine""")
@@ -349,6 +430,11 @@ def test_deploys_behind_haproxy() -> None:
                 "alpha beta")
     ask = "echo 'show {}' | socat - /run/haproxy/admin.sock".format
     worker = gamma.run(f"{ask('info')} | grep ^Pid:")
+    weights = f"{ask('stat')} | grep '^web,s.*,no check,' | cut -d, -f19 | sort -n"
+    gamma.run("grapevine service register web --address 192.0.2.1 --port 8080 --weight 1000")
+    gamma.shows("the script scales weights in the renderer's unit", weights, "1 1 256")
+    gamma.run("grapevine service deregister web")
+    gamma.shows("two servers remain", weights, "1 1")
     check_deploys("HAProxy")
     gamma.shows("HAProxy was not reloaded", f"{ask('info')} | grep ^Pid:", worker)
     gamma.shows("and has repeated no request",  # The columns wretr and wredis.
