@@ -107,8 +107,8 @@ def _init_of(container: int) -> str:
 
 
 @contextlib.contextmanager
-def booted(root: Path, network: Path | None = None) -> Iterator[Machine]:
-    """In this network namespace, or without a network."""
+def booted(root: Path, network: Path | None = None, *options: str) -> Iterator[Machine]:
+    """In this network namespace, or without a network. The options are for systemd-nspawn."""
     console, name = root.with_name("console"), f"gv-{os.urandom(6).hex()}"
     # Without a systemd on this machine, nothing can give the container a unit.
     unit = [] if Path("/run/systemd/system").exists() else ["--keep-unit"]
@@ -119,7 +119,7 @@ def booted(root: Path, network: Path | None = None) -> Iterator[Machine]:
              f"--network-namespace-path={network}" if network else "--private-network",
              "--capability=CAP_NET_ADMIN",  # Its units may configure that network, as on a host.
              "--resolv-conf=off", "--register=no", *unit, "--link-journal=no",
-             f"--machine={name}", f"--directory={root}"],
+             f"--machine={name}", f"--directory={root}", *options],
             env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
             stdin=subprocess.DEVNULL, stdout=log, stderr=log) as container:
         try:

@@ -13,9 +13,15 @@ if [[ $1 == container ]] && ! cmp -s {$here,build/schemas}/requirements.txt; the
     python3 -m pip install --quiet --no-deps --target build/schemas -r $here/requirements.txt
     cp $here/requirements.txt build/schemas
 fi
-# The program that users get. Three files package any program, by default that of build/dev.
-[[ $1 =~ ^(deploys|provisioning|setup)$ ]] || export GRAPEVINE_BINARY=build/release/grapevine
+# The program that users get. These files take any program, by default that of build/dev.
+[[ $1 =~ ^(deploys|kubernetes|programs|provisioning|setup)$ ]] ||
+    export GRAPEVINE_BINARY=build/release/grapevine
 PYTHONPATH=packaging:tests/system python3 -B "$file" "${@:2}" || {
     echo "replay with: $here/run.sh $*"
     exit 1
 }
+# Two steps have a second file.
+case $* in
+    deploys) exec $here/run.sh programs ;;
+    platforms) exec $here/run.sh kubernetes ;;
+esac

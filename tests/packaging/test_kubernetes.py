@@ -1,0 +1,120 @@
+"""The manifests with the API server of Kubernetes, and the Corefile with CoreDNS.
+
+They are part of `./dev test platforms`. Nothing runs a pod here: test_container.py does that.
+"""
+
+import contextlib
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import package
+from daemons import Daemon, end_with_parent, until
+from harness import BINARY, check, main
+from networks import Namespace
+from package import output_of
+from pages import read_examples
+from test_platforms import fetched
+
+PAGE = "packaging/README.md"
+TOKEN = "of-the-test"
+KUBECONFIG = f"""current-context: test
+contexts: [{{name: test, context: {{cluster: test, user: test}}}}]
+clusters:
+  - {{name: test, cluster: {{server: "https://127.0.0.1:6443", insecure-skip-tls-verify: true}}}}
+users: [{{name: test, user: {{token: {TOKEN}}}}}]
+"""
+
+
+def block(first_words: str) -> str:
+    text, = (example.text for example in read_examples(PAGE, (package.CHECKOUT / PAGE).read_text())
+             if example.text.startswith(first_words))
+    return text
+
+
+class Place(contextlib.ExitStack):
+    """A network namespace and a folder, for the programs of one environment of conda-forge."""
+
+    def __init__(self, programs: Path) -> None:
+        super().__init__()
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="gv-")))
+        self.network = Namespace()
+        self.callback(self.network.end)
+        self._environment = {
+            "PATH": f"{programs}/bin:{Path(BINARY).resolve().parent}:{os.environ['PATH']}",
+            "HOME": str(self.folder), "KUBECONFIG": f"{self.folder}/kubeconfig"}
+
+    def start(self, command: str) -> None:
+        log = self.enter_context((self.folder / "log").open("a"))
+        process = self.enter_context(subprocess.Popen(
+            [*self.network.enter, *command.split()], env=self._environment, cwd=self.folder,
+            stdout=log, stderr=log, preexec_fn=end_with_parent))
+        self.callback(process.kill)
+
+    def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([*self.network.enter, "bash", "-ec", script], cwd=package.CHECKOUT,
+                              env=self._environment, text=True, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, timeout=180, check=False)
+
+    def shows(self, claim: str, script: str, expected: str) -> None:
+        until(lambda: self.attempt(script).stdout.strip() == expected, 180)
+        shown = self.attempt(script).stdout.strip()
+        check(shown == expected, claim, shown, (self.folder / "log").read_text()[-3000:])
+
+
+@contextlib.contextmanager
+def cluster() -> Iterator[Place]:
+    """It has no node. The controllers make the DaemonSet's pods and bind the volume."""
+    with Place(fetched("kubernetes-1.34", "kubernetes-server=1.34", "kubernetes-client=1.34",
+                       "etcd")) as place:
+        (place.folder / "kubeconfig").write_text(KUBECONFIG)
+        (place.folder / "tokens").write_text(f"{TOKEN},test,test,system:masters\n")
+        output_of("openssl", "genrsa", "-out", place.folder / "key")
+        place.start("etcd")
+        place.start("kube-apiserver --etcd-servers=http://127.0.0.1:2379 --cert-dir=. "
+                    "--advertise-address=192.0.2.1 --token-auth-file=tokens "
+                    "--service-account-issuer=test --service-account-key-file=key "
+                    "--service-account-signing-key-file=key")
+        place.shows("the API server is ready", "kubectl get --raw /readyz", "ok")
+        place.start("kube-controller-manager --kubeconfig=kubeconfig --leader-elect=false "
+                    "--controllers=daemonset,serviceaccount,persistentvolume-binder")
+        place.shows("its controllers run", "kubectl get serviceaccount default -o name",
+                    "serviceaccount/default")
+        yield place
+
+
+def test_kubernetes_admits_the_manifests() -> None:
+    with cluster() as place:
+        # The last command needs a pod that runs.
+        commands = block("kubectl create").splitlines()[:-1]
+        done = place.attempt("\n".join([
+            "kubectl label namespace default pod-security.kubernetes.io/enforce=restricted",
+            """echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "one"}}' |
+                kubectl create -f -""", *commands]))
+        check(done.returncode == 0 and "Warning" not in done.stdout,
+              "the commands of the page work, and the example's pod is `restricted`", done.stdout)
+        place.shows("a node gets the pod of a daemon",
+                    "kubectl -n grapevine get pods -o jsonpath={..containers[*].name}", "grapevine")
+        place.shows("the claim gets its volume",
+                    "kubectl get pvc grapevine -o jsonpath={.status.phase}", "Bound")
+
+
+def test_coredns_forwards_to_the_daemon() -> None:
+    with Place(fetched("coredns", "coredns")) as place:
+        daemon = place.enter_context(Daemon(
+            "--overlay", "prod", "--bind", "127.0.0.1:0", "--dns-bind", "127.0.0.1:8600",
+            prefix=place.network.enter))
+        (place.folder / "Corefile").write_text(
+            block("grapevine.internal:53").replace("ADDRESS", "127.0.0.1:8600"))
+        place.start("coredns")
+        done = place.attempt("grapevine service register web --port 80 --address 192.0.2.7 "
+                             f"--url unix:{daemon.state}/api.sock")
+        check(done.returncode == 0, "a service is registered", done.stdout)
+        place.shows("CoreDNS resolves it", "dig @127.0.0.1 +short web.service.grapevine.internal",
+                    "192.0.2.7")
+
+
+if __name__ == "__main__":
+    main(globals())
