@@ -123,8 +123,20 @@ json::array by_service(json::array list) {
     return groups;
 }
 
+/// HAProxy, for which slots are made, refuses weights above 256. No instance is scaled down to 0.
+void add_small_weights(json::array& list) {
+    constexpr std::int64_t kWeightMax = 256;
+    std::int64_t largest = kWeightMax;
+    for (const json::value& row : list) largest = std::max(largest, number_at(row, "weight"));
+    for (json::value& row : list) {
+        const std::int64_t scaled = (number_at(row, "weight") * kWeightMax + largest / 2) / largest;
+        row.get_object()["weight_256"] = std::max<std::int64_t>(scaled, 1);
+    }
+}
+
 /// Applies the settings that change the form of a list.
 json::array arranged(const Selection& read, json::array list, json::object& slots) {
+    if (read.slots > 0 && read.kind == Kind::service) add_small_weights(list);
     if (read.slots > 0) return in_slots(read, std::move(list), slots[read.name]);
     return read.is_grouped ? by_service(std::move(list)) : list;
 }
