@@ -85,6 +85,10 @@ func (f savedFolder) write(name string, content []byte) error {
 	if err != nil {
 		return err
 	}
+	// A write can fail, and must not leave the old list behind.
+	if err := f.remove(name); err != nil {
+		return err
+	}
 	// The sweep comes first, because it can make room for the file.
 	var sweepErr error
 	if _, isSwept := sweptFolders.LoadOrStore(f, true); !isSwept {

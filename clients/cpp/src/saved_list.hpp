@@ -140,6 +140,7 @@ private:
         for (const auto& each : instances_) text += each.second + ",";
         text.replace(text.size() - 1, 1, "]}");
         const std::string file = path();
+        std::filesystem::remove(file);  // A write can fail, and must not leave the old list behind.
         std::string draft = file + ".XXXXXX";
         const int descriptor = mkostemp(draft.data(), O_CLOEXEC);  // It has the mode 600.
         if (descriptor < 0) throw_errno(draft);

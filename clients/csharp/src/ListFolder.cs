@@ -44,6 +44,7 @@ namespace Grapevine {
     }
 
     public static void Write(string file, string text) {
+      File.Delete(file); // A write can fail, and must not leave the old list behind.
       var draft = $"{file}.{Guid.NewGuid():N}.tmp";
       try {
         File.WriteAllText(draft, text); // Until the next line, the folder keeps others out.

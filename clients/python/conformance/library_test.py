@@ -197,6 +197,13 @@ class SavedListTest(DaemonTest):
         path.write_bytes(whole)
         self.assertEqual(self.ports_of_new_client(), [1])
 
+    def test_a_failed_write_leaves_no_older_list(self) -> None:
+        self.save()
+        with mock.patch("tempfile.mkstemp", side_effect=OSError("no space left")):
+            with self.assertLogs("grapevine"), self.group.client() as client:
+                client.lookup("web").wait()
+        self.assertEqual(self.files(), [])
+
     def test_a_file_has_at_most_16_mib(self) -> None:
         whole = (path := self.save()).read_bytes()
         self.group.kill(0)

@@ -64,10 +64,9 @@ class SavedList:
             with _logging_failure(folder), self._lock:
                 self._instances = instances
                 self.refresh_at = time.monotonic() + _REFRESH_SECONDS
+                self._delete(folder)  # A write can fail, and must not leave the old list behind.
                 if instances:
                     self._write(folder)
-                else:
-                    self._delete(folder)
 
     def refresh(self, now: float) -> None:
         """Keeps the file of a list that is in use from expiring."""

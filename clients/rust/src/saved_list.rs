@@ -121,6 +121,8 @@ impl SavedList {
         };
         let text = json!({"instances": Vec::from_iter(self.instances.values())}).to_string();
         let path = self.path(folder)?;
+        // A write can fail, and must not leave the old list behind.
+        if_present(fs::remove_file(&path))?;
         let draft = path.with_extension(RandomState::new().build_hasher().finish().to_string());
         let mut file = File::options().write(true).create_new(true).mode(0o600).open(&draft)?;
         if let Err(error) = file.write_all(text.as_bytes()).and_then(|()| fs::rename(&draft, path))

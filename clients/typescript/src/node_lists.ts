@@ -45,6 +45,7 @@ export class ListFolder implements ListStore {
       this.#exists();
     }
     const path = this.#pathOf(key);
+    fs.rmSync(path, { force: true }); // A write can fail, and must not leave the old list behind.
     const temporary = `${path}.${randomUUID()}`;
     try {
       fs.writeFileSync(temporary, content, { mode: 0o600, flag: "wx" });

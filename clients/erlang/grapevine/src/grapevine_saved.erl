@@ -116,6 +116,8 @@ write(#saved{folder = Folder, instances = Instances} = Saved) ->
     ok = must(make_folder(Folder), Folder),
     true = has_folder(Folder),
     Path = path(Saved),
+    % A write can fail, and must not leave the old list behind.
+    ok = delete(Path),
     Draft = <<Path/binary, ".", (binary:encode_hex(crypto:strong_rand_bytes(8)))/binary>>,
     Text = grapevine_json:encode(#{instances => maps:values(Instances)}),
     try

@@ -116,6 +116,7 @@ module Grapevine
       @touch_at = Support.deadline(TOUCH_SECONDS)
       make_folder until folder?
       file = path
+      delete(file) # A write can fail, and must not leave the old list behind.
       draft = "#{file}.#{Random.urandom(8).unpack1('H*')}"
       File.write(draft, JSON.generate(instances: @instances.values), mode: 'wbx', perm: 0o600)
       File.rename(draft, file)

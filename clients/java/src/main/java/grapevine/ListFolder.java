@@ -63,6 +63,7 @@ final class ListFolder {
   }
 
   static void write(Path file, String text) throws IOException {
+    Files.deleteIfExists(file); // A write can fail, and must not leave the old list behind.
     // A temporary file has the mode 600.
     Path draft = Files.createTempFile(file.getParent(), file.getFileName() + ".", ".tmp");
     try {
