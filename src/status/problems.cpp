@@ -174,6 +174,7 @@ ProblemView isolation_of(const std::string& own_name, const Hosts& others,
     problem.text = own_name + " is refused by the members";
     problem.reason = "they do not answer this host, so it cannot tell which of them run";
     problem.cure = refusal->cure;
+    problem.is_dismissable = false;
     return problem;
 }
 

@@ -100,6 +100,7 @@ TEST_F(ProblemsTest, a_refused_host_calls_no_member_dead) {
     const Texts alone = texts();
     EXPECT_EQ(alone, (Texts{"not_admitted on h1", "h1 is refused by the members"}));
     EXPECT_EQ(view().problems.at(1).cure, "join again");
+    EXPECT_FALSE(view().problems.at(1).is_dismissable);
     host(3);  // Hosts that are refused together reach each other.
     EXPECT_EQ(texts(), alone);
 }
