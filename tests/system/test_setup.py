@@ -77,6 +77,8 @@ class Init(Hosts):
         self.all_see([alpha, beta])
         self.assertEqual([daemon.view()["id"] for daemon in (alpha, beta)], before)
         self.assertEqual(alpha.ask_overlay("GET", "/admission").json["mode"], "enforce")
+        code, _, err = beta.run("init", "prdo", HOME=str(beta.folder))
+        self.assertEqual((code, "in the overlay prod already" in err), (FAILED, True), err)
         code, out, err = beta.run("init", "prod", HOME=str(beta.folder))
         self.assertEqual((code, out), (OK, ""), err)
         self.assertFalse((beta.folder / ".config").exists())

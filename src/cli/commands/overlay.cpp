@@ -198,6 +198,7 @@ struct Init : OverlayCreate {
         auto overlay = remote.get(path());
         if (!overlay && overlay.error().code != ExitCode::not_found)
             return std::unexpected(overlay.error());
+        if (!overlay) GV_TRY_VOID(check_is_first());
         const bool is_new = !overlay || is_only_settings(*overlay);
         if (is_new) {
             overlay = GV_TRY(create());
@@ -226,6 +227,21 @@ private:
     static bool is_only_settings(const json::value& overlay) {
         return text_at(overlay, "origin") == "file" && items_at(overlay, "operators").empty() &&
                items_at(overlay, "seeds").empty() && number_at(overlay, "members_alive") == 1;
+    }
+
+    /// After a mistyped name, each new program of this host would have to name its overlay.
+    Attempt<void> check_is_first() {
+        const json::value all = GV_TRY(remote.get("/v1/overlays"));
+        for (const json::value& each : items_at(all, "overlays")) {
+            const std::string other = text_at(each, "name");
+            const auto view = remote.get("/v1/overlays/" + percent_encoded(other) + "/admission");
+            if (!view || text_at(*view, "mode") != "enforce") continue;
+            return fail(ExitCode::failed,
+                        fmt::format("this host is in the overlay {} already", safe_text(other)),
+                        "give that name; for a second overlay: grapevine overlay create NAME "
+                        "--admission");
+        }
+        return {};
     }
 
     Attempt<json::value> create() {
@@ -327,7 +343,8 @@ void add_init(Commands& commands) {
   grapevine init prod --zone-label dc --uses 50
 
 The overlay has admission, so you can evict its hosts. If it exists already, the command only prints
-an invitation: the same one while that is open, and then a new one.)");
+an invitation: the same one while that is open, and then a new one. A host that is in another
+such overlay is refused.)");
 }
 
 void add_overlay(Commands& commands) {
