@@ -432,7 +432,7 @@ def test_deploys_behind_haproxy() -> None:
     worker = gamma.run(f"{ask('info')} | grep ^Pid:")
     weights = f"{ask('stat')} | grep '^web,s.*,no check,' | cut -d, -f19 | sort -n"
     gamma.run("grapevine service register web --address 192.0.2.1 --port 8080 --weight 1000")
-    gamma.shows("the script scales weights in the renderer's unit", weights, "1 1 256")
+    gamma.shows("large weights are scaled down", weights, "1 1 256")
     gamma.run("grapevine service deregister web")
     gamma.shows("two servers remain", weights, "1 1")
     check_deploys("HAProxy")
