@@ -56,6 +56,8 @@ class Admission(Case):
     def test_an_evicted_host_gets_nothing_more(self) -> None:
         two, stolen = self.member("two"), self.member("stolen")
         self.becomes(lambda: self.hosts(two), ["stolen", "two"])
+        # Without a reader that it knows of, its drain below would have nobody to ask.
+        self.becomes(lambda: "two" in stolen.run("service", "readers", "web")[1], True)
         heard, overheard = Follower(two, "from=oldest"), Follower(stolen, "from=oldest")
         began = time.monotonic()
         # The command goes on to wait for the readers, of which this test is one.
