@@ -28,6 +28,14 @@ readme_block() {
         "$LIBRARY/README.md"
 }
 
+# replace OLD NEW: copies its input with that change, and fails if the input lacks OLD.
+replace() {
+    local text
+    text=$(cat)
+    [[ $text == *"$1"* ]] || { echo "error: the README no longer has: $1" >&2 && return 1; }
+    printf '%s\n' "${text/"$1"/"$2"}"
+}
+
 # shellcheck source=/dev/null
 source conformance/tasks.sh
 "task_$2"

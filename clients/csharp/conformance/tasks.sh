@@ -79,19 +79,11 @@ dotnet_program() {
         "$DOTNET_ROOT/dotnet" "${@:2}"
 }
 
-# replaced OLD NEW: copies its input with that change, and fails if the input lacks OLD.
-replaced() {
-    local text
-    text=$(cat)
-    [[ $text == *"$1"* ]] || { echo "error: the README's server has no '$1'" >&2 && return 1; }
-    printf '%s\n' "${text/"$1"/"$2"}"
-}
-
 shop() {
     local hello='app.MapGet("/", () => "hello");'
     readme_block csharp 1 |
-        replaced 'Name = "web"' 'Name = Environment.GetEnvironmentVariable("SERVICE")' |
-        replaced "$hello" "$hello"' app.MapPost("/", new Orders(client).Handle);'
+        replace 'Name = "web"' 'Name = Environment.GetEnvironmentVariable("SERVICE")' |
+        replace "$hello" "$hello"' app.MapPost("/", new Orders(client).Handle);'
 }
 
 install_newest_adapter() {

@@ -28,14 +28,6 @@ task_lint() {
     fi
 }
 
-# replace OLD NEW: a filter that fails if its input lacks OLD.
-replace() {
-    local text
-    text=$(cat)
-    [[ $text == *"$1"* ]] || { echo "error: the README no longer has: $1" >&2 && return 1; }
-    printf '%s\n' "${text/"$1"/"$2"}"
-}
-
 shop_source() {
     readme_block go 1 |
         replace '"fmt"' '"application/driver-go/shop"' |

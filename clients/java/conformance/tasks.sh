@@ -19,20 +19,12 @@ formatter() {
 
 is_everything() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
 
-# replaced OLD NEW: copies its input with that change, and fails if the input lacks OLD.
-replaced() {
-    local text
-    text=$(cat)
-    [[ $text == *"$1"* ]] || { echo "error: the README's server has no '$1'" >&2 && return 1; }
-    printf '%s\n' "${text/"$1"/"$2"}"
-}
-
 shop() {
-    readme_block java 1 | replaced 'class Server' 'class Shop' |
-        replaced 'new Service("web")' 'new Service(System.getenv("SERVICE"))' |
-        replaced 'server.createContext(' 'var orders = new Orders(client); server.createContext(' |
-        replaced 'exchange.sendResponseHeaders(200, 0);' '' |
-        replaced 'exchange.getResponseBody().write("hello".getBytes());' 'orders.handle(exchange);'
+    readme_block java 1 | replace 'class Server' 'class Shop' |
+        replace 'new Service("web")' 'new Service(System.getenv("SERVICE"))' |
+        replace 'server.createContext(' 'var orders = new Orders(client); server.createContext(' |
+        replace 'exchange.sendResponseHeaders(200, 0);' '' |
+        replace 'exchange.getResponseBody().write("hello".getBytes());' 'orders.handle(exchange);'
 }
 
 install_newest_adapter() {

@@ -16,24 +16,13 @@ tool() {
     PYTHONPATH=$TOOLS python3 -m "$@"
 }
 
-# substitute OLD NEW: copies its input with that change, and fails if the input lacks OLD.
-substitute() {
-    local text
-    text=$(cat)
-    if [[ $text != *"$1"* ]]; then
-        echo "error: the block of the README no longer has: $1" >&2
-        return 1
-    fi
-    printf '%s\n' "${text/"$1"/"$2"}"
-}
-
 # The servers of the README, with another name and a handler that calls the service "stock".
 write_shops() {
     local name=('register("web"' 'register(os.environ["SERVICE"]')
     mkdir "$OUT/gunicorn_shop"
-    readme_block python 5 | substitute "${name[@]}" |
-        substitute 'import grapevine' 'import os, grapevine' >"$OUT/gunicorn_shop/gunicorn.conf.py"
-    readme_block python 4 | substitute 'def app(environ, start_response):' '
+    readme_block python 5 | replace "${name[@]}" |
+        replace 'import grapevine' 'import os, grapevine' >"$OUT/gunicorn_shop/gunicorn.conf.py"
+    readme_block python 4 | replace 'def app(environ, start_response):' '
 import os, time, requests, grapevine.adapters.requests
 http = grapevine.adapters.requests.mount(requests.Session())
 
@@ -44,7 +33,7 @@ def app(environ, start_response):
         answer = http.post("http://stock/", data=order, timeout=30)
         start_response(f"{answer.status_code} {answer.reason}", [])
         return [answer.content]' >"$OUT/gunicorn_shop/app.py"
-    readme_block python 1 | substitute "${name[@]}" | substitute '@app.get("/")' '
+    readme_block python 1 | replace "${name[@]}" | replace '@app.get("/")' '
 import asyncio, grapevine.adapters.httpx
 http = grapevine.adapters.httpx.AsyncClient(timeout=30)
 

@@ -59,14 +59,6 @@ install_other_adapter() {
     program "other-adapter-fetch-${1%%.*}" "$folder/bin/node" "$OUT/adapter.js"
 }
 
-# replace OLD NEW: a filter that fails if its input lacks OLD.
-replace() {
-    local text
-    text=$(cat)
-    [[ $text == *"$1"* ]] || { echo "error: the README no longer has: $1" >&2 && return 1; }
-    printf '%s\n' "${text/"$1"/"$2"}"
-}
-
 shop_source() {
     echo 'import { orders } from "./shop_handler.js";'
     readme_block ts 1 |
