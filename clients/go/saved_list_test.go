@@ -20,7 +20,7 @@ import (
 const listLine = `data: {"type": "instances", "subscription": %q, "is_whole": true, ` +
 	`"changed": [{"id": "web-1", "host_id": "1", "weight": 1, "new": 7}]}`
 
-// fakeDaemon lists one instance, unless it is told to refuse.
+// fakeDaemon answers a lookup with one instance, or with the refusal that a test has set.
 type fakeDaemon struct {
 	*httptest.Server
 	folder                     string

@@ -189,8 +189,8 @@ struct Changed {
     Outcome<void> written;
 };
 
-/// A change that is made and not on the disk is no refusal: other members may have it already. A
-/// receiver with a method `doubt` is told so; any other gets the reason as a refusal.
+/// A change that is made and not on the disk is no refusal: other members may have it already.
+/// This calls `reply.doubt` for such a change. A reply without that method gets the disk's error.
 template <typename T, typename Then>
 void pass_change_on(Outcome<Changed<T>> changed, Then& reply) {
     if (!changed) return reply(Outcome<T>(std::unexpected(changed.error())));

@@ -27,7 +27,7 @@ _NEEDED_FIELDS = {"id": str, "host_id": str, "address": str, "port": int, "weigh
 # GRAPEVINE_LISTS may name a folder that also has other files of the user.
 _OWN_FILE = re.compile(r"[0-9a-f]{32,64}\.(json|.*tmp)")
 
-# These have the id of the process, so that the child of a fork starts anew.
+# Each entry has a process id, so the child of a fork sweeps and logs once by itself.
 _swept: set[tuple[int, Path]] = set()
 _logged: set[tuple[int, Path]] = set()
 

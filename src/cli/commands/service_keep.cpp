@@ -104,8 +104,8 @@ Attempt<std::string> show_unit(const std::string& unit, const std::string& prope
                          is_of_user ? console.variable("XDG_RUNTIME_DIR") : "");
 }
 
-/// The process that has taken over without a restart of the unit, as after an upgrade of nginx. 0:
-/// there is none. `ended` is 0 while the unit starts.
+/// Waits for a main process other than `ended`, as after an upgrade of nginx without a restart of
+/// the unit. Pass 0 to wait for the first one. Returns 0 if the unit gets no such process.
 Attempt<std::int64_t> next_main_process(const std::string& unit, const Console& console,
                                         std::int64_t ended) {
     constexpr Duration kPatience = std::chrono::seconds(10);

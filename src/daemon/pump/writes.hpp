@@ -21,8 +21,8 @@ namespace grapevine::daemon {
 /// What one native overlay writes to the disk. Nothing here waits for it. What depends on a write
 /// does: datagrams (`hold`), and answers to users (`when_written`).
 ///
-/// A disk that does not answer within kPatience counts as one that failed: users are told so, and
-/// datagrams go. The overlay then continues without it, until it answers. But before its first
+/// A disk that does not answer within kPatience counts as failed. Waiting requests then get an
+/// error, held datagrams are sent, and the overlay continues without the disk. But before its first
 /// writes are on the disk an overlay sends nothing at all, unless `let_first_writes_fail`.
 ///
 /// What the disk has refused is written again with the next write. A change that changes nothing
