@@ -16,6 +16,9 @@ from world import World, expect
 
 _STEP = re.compile(r"(! )?(\w+)(?: (\{.*?\}))?(?: (=>|~>|->) (.+))?")
 ERRORS = (Failure, OSError, ValueError, subprocess.SubprocessError)
+# After Main has returned, Mono can fail to wake a worker of its thread pool, which then sleeps for
+# 5 to 60 seconds before the process ends.
+MONO_EXIT_SECONDS = 60
 
 
 @dataclass(frozen=True)
@@ -49,7 +52,7 @@ class Driver:
     def obey(self, verb: str, given: dict[str, Any]) -> Any:
         if verb == "end":
             self.program.write(json.dumps({"do": verb, **given}))
-            self.program.process.wait(PATIENCE_SECONDS)
+            self.program.process.wait(MONO_EXIT_SECONDS + PATIENCE_SECONDS)
             return self.obey("crash", {})
         if verb == "crash":
             self.program.kill()
