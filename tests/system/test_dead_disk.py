@@ -5,7 +5,9 @@ The disk is played by a library that holds up writes and flushes below the state
 """
 
 import contextlib
+import ctypes
 import http.client
+import os
 import pathlib
 import select
 import signal
@@ -182,9 +184,14 @@ def test_a_second_signal_ends_it_at_once():
         wait_until(lambda: len(agent.ask("GET", "/v1/overlays").json["overlays"]) == 2
                    or not asked[0].is_alive(), PATIENCE, "start")
         asked[1].start()
-        # A stopped process gets both signals together.
-        for number in (signal.SIGSTOP, signal.SIGTERM, signal.SIGINT, signal.SIGCONT):
-            agent.process.send_signal(number)
+        # A stopped process gets both signals together. They go to its main thread, because another
+        # thread might take the second one only after the daemon has ended.
+        pid = agent.process.pid
+        agent.process.send_signal(signal.SIGSTOP)
+        os.waitpid(pid, os.WUNTRACED)
+        for number in (signal.SIGTERM, signal.SIGINT):
+            check(ctypes.CDLL(None).tgkill(pid, pid, number) == 0, "the signal is sent")
+        agent.process.send_signal(signal.SIGCONT)
         code = agent.process.wait(PATIENCE)
         # A daemon that waits until it has left its overlays removes this file afterwards.
         check(code == 0 and (agent.state / "run.json").exists(),
