@@ -7,6 +7,8 @@
 #include <openssl/evp.h>
 #include <openssl/params.h>
 
+#include "crypto/sodium.hpp"
+
 namespace grapevine::crypto {
 namespace {
 
@@ -26,18 +28,30 @@ int as_int(std::size_t size) {
 }
 
 /// Fetched once, because a lookup by name takes locks and as long as sealing a datagram.
-const EVP_CIPHER* implementation(Cipher cipher) {
-    static const EVP_CIPHER* const kChacha =
-        EVP_CIPHER_fetch(nullptr, "ChaCha20-Poly1305", nullptr);
+const EVP_CIPHER* aes_gcm() {
     static const EVP_CIPHER* const kAes = EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr);
-    const EVP_CIPHER* const found = cipher == Cipher::aes_256_gcm ? kAes : kChacha;
-    assert(found != nullptr);
-    return found;
+    assert(kAes != nullptr);
+    return kAes;
+}
+
+void seal_with_chacha(const SubKey& key, std::uint64_t counter, ByteView associated, ByteView plain,
+                      std::uint8_t* out) {
+    const int result = crypto_aead_chacha20poly1305_ietf_encrypt(
+        out, nullptr, plain.data(), plain.size(), associated.data(), associated.size(), nullptr,
+        nonce_of(counter).data(), key.secret.view().data());
+    assert(result == 0);
+}
+
+bool open_with_chacha(const SubKey& key, std::uint64_t counter, ByteView associated,
+                      ByteView sealed, std::uint8_t* out) {
+    return crypto_aead_chacha20poly1305_ietf_decrypt(
+               out, nullptr, nullptr, sealed.data(), sealed.size(), associated.data(),
+               associated.size(), nonce_of(counter).data(), key.secret.view().data()) == 0;
 }
 
 }  // namespace
 
-/// An OpenSSL context for one direction, and its current key.
+/// An OpenSSL context for AES-GCM in one direction, and its current key.
 class Aead::Direction {
 public:
     enum class Way : int { open = 0, seal = 1 };
@@ -49,14 +63,40 @@ public:
     Direction(const Direction&) = delete;
     Direction& operator=(const Direction&) = delete;
 
+    /// `out` has room for `plain` and the tag.
+    void seal(const SubKey& key, std::uint64_t counter, ByteView associated, ByteView plain,
+              std::uint8_t* out) {
+        begin(key, counter, associated);
+        const bool done =
+            finish(plain, out) && EVP_CIPHER_CTX_ctrl(context_, EVP_CTRL_AEAD_GET_TAG, kTagBytes,
+                                                      out + plain.size()) == 1;
+        assert(done);
+    }
+
+    /// `out` has room for the plaintext and one more byte.
+    bool open(const SubKey& key, std::uint64_t counter, ByteView associated, ByteView sealed,
+              std::uint8_t* out) {
+        std::array<std::uint8_t, kTagBytes> tag{};
+        std::ranges::copy(sealed.last(kTagBytes), tag.begin());
+        // Set the tag together with the nonce: a separate call (EVP_CIPHER_CTX_ctrl) takes a fifth
+        // of the time for a small datagram.
+        const std::array<OSSL_PARAM, 2> parameters = {
+            OSSL_PARAM_construct_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, tag.data(), tag.size()),
+            OSSL_PARAM_construct_end()};
+        begin(key, counter, associated, parameters.data());
+        if (finish(sealed.first(sealed.size() - kTagBytes), out)) return true;
+        ERR_clear_error();
+        return false;
+    }
+
+private:
     /// Prepares the context for one message. `parameters` are only for this message.
-    EVP_CIPHER_CTX* begin(const SubKey& key, std::uint64_t counter, ByteView associated,
-                          const OSSL_PARAM* parameters = nullptr) {
+    void begin(const SubKey& key, std::uint64_t counter, ByteView associated,
+               const OSSL_PARAM* parameters = nullptr) {
         const auto nonce = nonce_of(counter);
         const bool is_same = key_ && *key_ == key;
-        // Keys change often, the cipher rarely. To set it again takes as long as decrypting.
-        const bool is_same_cipher = key_ && key_->cipher == key.cipher;
-        const EVP_CIPHER* const cipher = is_same_cipher ? nullptr : implementation(key.cipher);
+        // To set the cipher again takes as long as decrypting.
+        const EVP_CIPHER* const cipher = key_ ? nullptr : aes_gcm();
         const std::uint8_t* const secret = is_same ? nullptr : key.secret.view().data();
         const int ready = EVP_CipherInit_ex2(context_, cipher, secret, nonce.data(),
                                              static_cast<int>(way_), parameters);
@@ -66,10 +106,18 @@ public:
         const int taken = EVP_CipherUpdate(context_, nullptr, &size, associated.data(),
                                            as_int(associated.size()));
         assert(taken == 1);
-        return context_;
     }
 
-private:
+    bool finish(ByteView text, std::uint8_t* out) {
+        int size = 0;
+        if (!text.empty() &&
+            EVP_CipherUpdate(context_, out, &size, text.data(), as_int(text.size())) != 1)
+            return false;
+        int rest = 0;
+        return EVP_CipherFinal_ex(context_, out + size, &rest) == 1 &&
+               size + rest == as_int(text.size());
+    }
+
     Way way_;
     EVP_CIPHER_CTX* context_;
     std::optional<SubKey> key_;
@@ -77,27 +125,20 @@ private:
 
 Aead::Aead()
     : sealing_(std::make_unique<Direction>(Direction::Way::seal)),
-      opening_(std::make_unique<Direction>(Direction::Way::open)) {}
+      opening_(std::make_unique<Direction>(Direction::Way::open)) {
+    use_sodium();
+}
 Aead::~Aead() = default;
 Aead::Aead(Aead&&) noexcept = default;
 Aead& Aead::operator=(Aead&&) noexcept = default;
 
 void Aead::seal(const SubKey& key, std::uint64_t counter, ByteView associated, ByteView plain,
                 Bytes& out) {
-    EVP_CIPHER_CTX* const context = sealing_->begin(key, counter, associated);
     const std::size_t start = out.size();
     out.resize(start + plain.size() + kTagBytes);
-    int size = 0;
-    bool done = true;
-    if (!plain.empty()) {
-        done = EVP_EncryptUpdate(context, out.data() + start, &size, plain.data(),
-                                 as_int(plain.size())) == 1;
-    }
-    int rest = 0;
-    done = done && EVP_EncryptFinal_ex(context, out.data() + start + size, &rest) == 1 &&
-           EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, kTagBytes,
-                               out.data() + start + plain.size()) == 1;
-    assert(done && static_cast<std::size_t>(size + rest) == plain.size());
+    if (key.cipher == Cipher::aes_256_gcm)
+        return sealing_->seal(key, counter, associated, plain, out.data() + start);
+    seal_with_chacha(key, counter, associated, plain, out.data() + start);
 }
 
 Result<void> Aead::open(const SubKey& key, std::uint64_t counter, ByteView associated,
@@ -105,34 +146,20 @@ Result<void> Aead::open(const SubKey& key, std::uint64_t counter, ByteView assoc
     if (sealed.size() < kTagBytes) {
         return std::unexpected(Error{Error::Code::truncated, "datagram.tag", 0});
     }
-    const ByteView cipher_text = sealed.first(sealed.size() - kTagBytes);
-    std::array<std::uint8_t, kTagBytes> tag{};
-    std::ranges::copy(sealed.last(kTagBytes), tag.begin());
-
-    // Set the tag together with the nonce: a separate call (EVP_CIPHER_CTX_ctrl) takes a fifth of
-    // the time for a small datagram.
-    const std::array<OSSL_PARAM, 2> parameters = {
-        OSSL_PARAM_construct_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, tag.data(), tag.size()),
-        OSSL_PARAM_construct_end()};
-    EVP_CIPHER_CTX* const context = opening_->begin(key, counter, associated, parameters.data());
     const std::size_t start = out.size();
-    out.resize(start + cipher_text.size() + 1);  // OpenSSL needs a valid address for the end.
-    int size = 0;
-    bool done = true;
-    if (!cipher_text.empty()) {
-        done = EVP_DecryptUpdate(context, out.data() + start, &size, cipher_text.data(),
-                                 as_int(cipher_text.size())) == 1;
-    }
-    int rest = 0;
-    done = done && EVP_DecryptFinal_ex(context, out.data() + start + size, &rest) == 1;
-    if (!done) {
-        // The decrypted bytes are not authentic and must not be used.
+    const std::size_t size = sealed.size() - kTagBytes;
+    out.resize(start + size + 1);  // OpenSSL needs a valid address for the end.
+    const bool is_authentic =
+        key.cipher == Cipher::aes_256_gcm
+            ? opening_->open(key, counter, associated, sealed, out.data() + start)
+            : open_with_chacha(key, counter, associated, sealed, out.data() + start);
+    if (!is_authentic) {
+        // The decrypted bytes must not be used.
         wipe(std::span(out).subspan(start));
         out.resize(start);
-        ERR_clear_error();
         return std::unexpected(Error{Error::Code::unauthenticated, "datagram", 0});
     }
-    out.resize(start + cipher_text.size());
+    out.resize(start + size);
     return {};
 }
 
