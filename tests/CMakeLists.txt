@@ -14,8 +14,10 @@ grapevine_test(test_golden PREFIX golden SOURCES golden/gossiperl_test.cpp
                LINKS gv_wire gv_crypto Boost::json)
 
 # A program of its own, because it counts all allocations of its process.
-grapevine_test(test_allocations PREFIX allocations SOURCES allocations/events_test.cpp
-               LINKS gv_overlay LABELS simulated)
+grapevine_test(test_allocations PREFIX allocations
+               SOURCES allocations/allocation_count.cpp allocations/events_test.cpp
+                       allocations/fleet_test.cpp
+               LINKS gv_overlay gv_keeper gv_api LABELS simulated)
 if(GRAPEVINE_SANITIZE)
   target_compile_definitions(test_allocations PRIVATE GRAPEVINE_SANITIZED)
 endif()

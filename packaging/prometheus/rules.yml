@@ -7,10 +7,12 @@ groups:
     interval: 15s
     rules:
       # Only a daemon that exports grapevine_alert, and has read its overlay, has this `kind`. One
-      # that has hung answers a waiting scrape with old news, so that scrape is left out.
+      # that has hung answers a waiting scrape with old news, so that scrape is left out. An isolated
+      # daemon reaches only itself, although in a large overlay it keeps the others as members.
       - record: instance_overlay:grapevine_members_reached:sum
         expr: |
-          sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"})
+          (group by (instance, overlay) (grapevine_problem_since_seconds{kind="isolated"})
+           or sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"}))
           and on (instance, overlay) grapevine_problems{kind="service_warning"}
           unless on (instance) up offset 15s == 0
       - record: overlay:grapevine_members_reached:max

@@ -152,6 +152,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="GrapevineMemberDead", id="member:b"}', value: 21}
 
+  - name: so is one of a large overlay, which keeps the others as members
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 4999x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 5000x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="member:b", alert="member_dead"}', values: 1x20}
+      - {series: 'grapevine_problem_since_seconds{instance="b", overlay="o", id="isolated", kind="isolated"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="isolated", alert="partition"}', values: 1x20}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineMemberDead", id="member:b"}', value: 21}
+
   - name: the targets in a dead rack are no second alert
     interval: 1m
     input_series:

@@ -70,6 +70,8 @@ struct Options {
     /// The address of xDS.
     std::function<std::string()> xds = [] { return std::string(); };
     AuditLog::Sink audit{};
+    /// Runs a step of a long answer in a later turn of the thread.
+    std::function<void(std::function<void()>)> defer = [](const auto& step) { step(); };
     /// What a signed ruling says, for the audit line. Empty if it cannot be read.
     std::function<std::string(std::string_view)> describe_ruling = [](std::string_view) {
         return std::string();

@@ -96,6 +96,9 @@ inline constexpr std::size_t kAuditLinesPerMinuteMax = 500;
 /// One text of a user in such a line: the longest key, and room for the route of Consul.
 /// At the limit: it is cut.
 inline constexpr std::size_t kAuditTextBytesMax = 300;
+/// Answers about all hosts or services that one API makes side by side. Each can take 40 MB.
+/// At the limit: further ones wait after their first step.
+inline constexpr std::size_t kLongAnswersMax = 4;
 /// Frames are sent while less than this waits for the watcher; otherwise they are merged.
 /// At the limit: frames merge.
 inline constexpr std::size_t kLabPendingBytesMax = 64 * 1024;

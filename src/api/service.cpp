@@ -147,6 +147,14 @@ void Service::reap_streams() {
     std::erase_if(streams_, [](const auto& stream) { return stream->is_closed(); });
 }
 
+void Service::reply_list(const CallPointer& call, std::string head, const std::string& tail,
+                         LongList::Fill fill) {
+    LongList::make(long_tasks_, std::move(head), tail + '\n', std::move(fill),
+                   [call](Outcome<LongList::Text> text) {
+                       text ? call->reply_shared(*std::move(text)) : call->refuse(text.error());
+                   });
+}
+
 void Service::advance(Instant now) {
     now_ = now;
     for (const std::string& login : logins_.expire(now)) end_streams_of_token(login);

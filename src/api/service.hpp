@@ -12,6 +12,7 @@
 #include "api/api.hpp"
 #include "api/auth/access.hpp"
 #include "api/auth/logins.hpp"
+#include "api/json/long_list.hpp"
 #include "api/limits.hpp"
 #include "api/problem.hpp"
 #include "api/routes.hpp"
@@ -69,6 +70,10 @@ public:
     [[nodiscard]] const Options& options() const { return options_; }
     [[nodiscard]] Logins& logins() { return logins_; }
     [[nodiscard]] AuditLog& audit() { return *audit_; }
+    [[nodiscard]] control::LongTasks& long_tasks() { return long_tasks_; }
+    /// Answers the call with a LongList.
+    void reply_list(const CallPointer& call, std::string head, const std::string& tail,
+                    LongList::Fill fill);
 
     // -- Streams --
 
@@ -105,6 +110,7 @@ private:
     control::ServiceOwner last_owner_ = control::kUnknownOwner;
     Instant now_{};
     bool is_closing_ = false;
+    control::LongTasks long_tasks_{options_.defer, kLongAnswersMax};
 };
 
 }  // namespace grapevine::api

@@ -80,6 +80,9 @@ inline constexpr std::size_t kServiceNeedsMax = 10'000;
 /// Bytes of the policy of a service or an overlay.
 /// At the limit: refused.
 inline constexpr std::size_t kPolicyBytesMax = 256;
+/// Changes of other hosts' services and of members that wait for the lists of this host.
+/// At the limit: they are dropped, and all members and services are read again.
+inline constexpr std::size_t kBacklogMax = 65'536;
 /// Services for which one host watches paths and remembers failovers.
 /// At the limit: further ones follow their policy and what is known of the hosts, and return
 /// without a calm time.

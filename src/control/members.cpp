@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "base/text.hpp"
+
 namespace grapevine::control {
 
 std::string_view to_string(MemberStatus status) {
@@ -24,6 +26,10 @@ std::string id_text(MemberId member) {
     std::string text;
     assign_id_text(text, member);
     return text;
+}
+
+MemberId member_id_of(std::string_view text) {
+    return MemberId(parse_number<std::uint64_t>(text, 16).value_or(0));
 }
 
 void assign_id_text(std::string& text, MemberId member) {

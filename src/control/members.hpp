@@ -46,5 +46,7 @@ inline constexpr std::array<std::string_view, 6> kMemberPathNames = {
 [[nodiscard]] std::string id_text(MemberId member);
 /// The same into the memory of `text`.
 void assign_id_text(std::string& text, MemberId member);
+/// The reverse; kNobody for any other text.
+[[nodiscard]] MemberId member_id_of(std::string_view text);
 
 }  // namespace grapevine::control

@@ -5,6 +5,10 @@
 
 namespace grapevine::control {
 
+MemberId ServiceHost::member() const {
+    return member_id_of(id);
+}
+
 std::int64_t ServiceRow::age_ms(Instant now) const {
     return std::max<std::int64_t>((now - since) / std::chrono::milliseconds(1), 0);
 }
@@ -19,8 +23,9 @@ ServiceList::ServiceList(std::string name, std::uint64_t index, ServiceRows rows
     : name_(std::move(name)),
       index_(index),
       rows_(std::move(rows)),
-      has_fallbacks_(std::ranges::any_of(
-          rows_, [](const auto& row) { return row->fallback != Fallback::none; })) {}
+      has_fallbacks_(std::ranges::any_of(rows_, [](const auto& row) {
+          return !row->is_ordinary && row->fallback != Fallback::none;
+      })) {}
 
 ServiceList::Answer ServiceList::answer(Instant now, const std::string& question,
                                         const std::function<std::string()>& make) const {

@@ -9,9 +9,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/endpoint.hpp"
+#include "base/ids.hpp"
 #include "base/time.hpp"
 #include "control/services.hpp"
 
@@ -33,6 +35,7 @@ struct ServiceHost {
     std::optional<std::string> drain{};  ///< Why an operator has taken the whole host out.
     bool has_reserve = false;  ///< Its daemon is gone, and this host may still use its instances.
 
+    [[nodiscard]] MemberId member() const;
     /// A dead host is listed as failing. One that has left is not listed.
     [[nodiscard]] bool is_listed() const {
         return is_up || has_reserve || status == MemberStatus::dead;
@@ -48,6 +51,7 @@ enum class Fallback : std::uint8_t {
 
 /// One instance in a list.
 struct ServiceRow {
+    using Key = std::pair<MemberId, std::string>;  ///< The ids of its host and of its instance.
     /// The texts that are kept with a row.
     enum class Form : std::uint8_t { native, consul_health, consul_check, consul_catalog };
 
@@ -66,6 +70,13 @@ struct ServiceRow {
     /// With its age.
     [[nodiscard]] ServiceInstance at(Instant now) const;
 
+    [[nodiscard]] Key key() const { return {host_id, instance.id}; }
+
+    MemberId host_id = kNobody;
+    /// It passes, names no policy and is not external, and its host is another one and alive. Most
+    /// rows of a large service are so. A pass over them needs only the first two fields then, which
+    /// is several times quicker than to fetch each whole row from the memory.
+    bool is_ordinary = false;
     ServiceInstance instance;                   ///< Without its age, which changes all the time.
     std::shared_ptr<const ServiceHost> host{};  ///< Null if the host is not known here.
     Instant since{};                            ///< When it got its status.

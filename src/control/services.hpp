@@ -276,6 +276,9 @@ public:
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;
+    /// For a person: if another host has the instance that this one lacks, the cure names it. This
+    /// looks at every host.
+    [[nodiscard]] virtual Refusal with_hint(Refusal refusal, const std::string& id) const = 0;
     [[nodiscard]] virtual OwnRole own_role() const = 0;
     /// Why an operator has taken the whole host out.
     [[nodiscard]] virtual std::optional<std::string> host_drain() const = 0;

@@ -2,7 +2,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,11 +29,34 @@ struct ServiceIndexes {
     std::uint64_t all = 0;
 };
 
+/// What can be said of a host without a copy. It is valid during one call.
+struct HostBrief {
+    MemberId id;
+    bool is_known = false;  ///< Otherwise only its entries are, and `host` gives nothing.
+    bool is_up = false;
+    bool is_listed = false;  ///< As in ServiceHost, like the next.
+    bool is_older = false;
+    const std::vector<Endpoint>& addresses;
+    const Labels& labels;
+};
+
+/// A service that has instances on listed hosts.
+struct ListedService {
+    std::string name;
+    std::vector<std::string> tags;  ///< Of these instances, as Consul's clients have given them.
+};
+
+/// Who has one IP address.
+struct AddressOwners {
+    std::vector<std::string> hosts{};     ///< The names of listed ones.
+    std::vector<std::string> services{};  ///< Each has an instance with this address of its own.
+};
+
 /// The answer while `ServiceLookup::is_partial`.
 [[nodiscard]] inline Refusal partial_view() {
     return {Refusal::Code::unavailable,
             "this host has not joined its overlay yet, so it knows only its own services and keys",
-            "see why with 'grapevine status'; the first host needs no seeds, or itself among them",
+            "see why with 'grapevine status'; the first host needs no seeds, or only itself",
             "overlay"};
 }
 
@@ -48,7 +73,8 @@ public:
     /// This host has seeds, and has never had the data of the overlay. So it must not say that
     /// something does not exist.
     [[nodiscard]] virtual bool is_partial() const = 0;
-    /// The lists are settled, and they are complete or this service is available on this host.
+    /// The lists are settled, and they are complete or this service is available on this host. A
+    /// host that only takes itself for the first one knows the services that it has had.
     [[nodiscard]] virtual bool knows(const std::string& name) const = 0;
     /// This host asks instances of the service themselves, so it may know better than the list.
     [[nodiscard]] virtual bool is_probing(const std::string& name) const = 0;
@@ -65,12 +91,19 @@ public:
     /// The names of the zones that have listed hosts, sorted.
     [[nodiscard]] virtual const std::vector<std::string>& zones() const = 0;
     /// By id.
-    [[nodiscard]] virtual std::vector<ServiceHost> hosts() const = 0;
+    virtual void visit_hosts(const std::function<void(const HostBrief&)>& visit) const = 0;
+    [[nodiscard]] virtual std::optional<ServiceHost> host(MemberId id) const = 0;
     /// Names are compared by their `dns_label`.
     [[nodiscard]] virtual std::optional<ServiceHost> host_named(std::string_view name) const = 0;
     [[nodiscard]] virtual std::optional<ServiceHost> own_host() const = 0;
     /// The instances of a host, by id.
-    [[nodiscard]] virtual ServiceRows find_on(const std::string& host_id) const = 0;
+    [[nodiscard]] virtual ServiceRows find_on(MemberId host) const = 0;
+    /// Those with an instance that has come or changed since `indexes().all` was this.
+    [[nodiscard]] virtual std::set<MemberId> hosts_changed_since(std::uint64_t index) const = 0;
+    /// By name.
+    [[nodiscard]] virtual std::vector<ListedService> listed_services() const = 0;
+    /// The port of `address` does not count.
+    [[nodiscard]] virtual AddressOwners owners_of(const Endpoint& address) const = 0;
 };
 
 }  // namespace grapevine::control

@@ -42,6 +42,7 @@
 #include "runtime/process/process.hpp"
 #include "runtime/process/service_manager.hpp"
 #include "runtime/time_leap.hpp"
+#include "runtime/turn_meter.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -174,7 +175,7 @@ public:
         show_life();
         watch_time();
         host_.start([this](const std::vector<Refusal>& refusals) { on_started(refusals); });
-        loop_.run();
+        loop_.run(meter_);
         // The loop no longer handles signals: from here on a signal ends the process at once.
         for (const int number : {SIGTERM, SIGINT}) ::signal(number, [](int) { ::_exit(1); });
         withdraw_run_file(config_.state_folder);
@@ -187,6 +188,9 @@ private:
         tokens_ = GV_TRY(open_token_book(store_, config_.http.token_file));
         metrics_token_ = GV_TRY(read_metrics_token(config_.http.metrics_token_file));
         api::Options options;
+        options.defer = [this](std::function<void()> step) {
+            loop_.post_yielding(std::move(step));
+        };
         options.audit = [](std::string_view line) { runtime::log::info("audit", "{}", line); };
         options.describe_ruling = [](std::string_view text) {
             const auto ruling = admission::parse_ruling(text);
@@ -262,6 +266,8 @@ private:
             if (xds_) xds_->add_conditions(found);
         });
         host_.count_also([this](Host::Counters& counters) {
+            const Duration longest = meter_.read(loop_.now()).longest;
+            counters.emplace_back("api_turn_longest_us", longest / std::chrono::microseconds(1));
             if (consul_) consul_->add_counters(counters);
             if (dns_.listener()) dns_.listener()->add_counters(counters);
             if (xds_) xds_->add_counters(counters);
@@ -508,6 +514,7 @@ private:
     /// The configuration file, once it has had a key or a table.
     std::string filled_file_ = config_.has_file_content ? config_.config_file : "";
     runtime::Loop loop_;
+    runtime::TurnMeter meter_;
     StoreGate store_;
     runtime::Resolver resolver_;
     Workers workers_;

@@ -28,6 +28,7 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
         return host.served_overlay("consul", configured);
     };
     options.on_due = [self] { self->timer_.arm(self->loop_.now()); };
+    options.defer = [&loop](std::function<void()> step) { loop.post_yielding(std::move(step)); };
     if (config.consul.anonymous != "refused") options.anonymous.push_back(api::Scope::read);
     if (config.consul.anonymous == "publish") options.anonymous.push_back(api::Scope::publish);
     options.are_zones_datacenters = config.consul.datacenters == "zones";

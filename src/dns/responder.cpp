@@ -77,8 +77,12 @@ std::optional<Code> Responder::resolve(Instant now, const Question& question, co
         const bool is_empty =
             records == nullptr || (records->all.empty() && !records->has_addresses);
         // A name such as service.DOMAIN exists without records, and resolvers ask for it first.
-        if (is_empty && place->subject.kind != Subject::Kind::parent &&
-            place->services->lookup().is_partial())
+        const control::ServiceLookup& lookup = place->services->lookup();
+        if (is_empty && place->subject.kind != Subject::Kind::parent && lookup.is_partial())
+            return Code::server_failure;
+        // A host that may miss services by name may miss their hosts too.
+        if (records == nullptr && place->subject.kind == Subject::Kind::node &&
+            !lookup.knows(place->subject.label))
             return Code::server_failure;
     } else if (place.error() == Code::server_failure) {
         return Code::server_failure;
@@ -104,7 +108,7 @@ Code Responder::resolve_reverse(const Question& question, const std::string& add
                                 AnswerWriter& writer) {
     const auto services = source_("");
     if (!services || !(*services)->lookup().is_settled()) return Code::server_failure;
-    Name owner = address_owners_.find(**services, options_.default_overlay(), address);
+    Name owner = owner_of((*services)->lookup(), options_.default_overlay(), address);
     // Not NXDOMAIN: systemd-resolved sends all reverse lookups of the host here too.
     if (owner.empty()) return Code::refused;
     if (question.type != Type::ptr && question.type != Type::any) {
@@ -150,7 +154,7 @@ std::expected<Place, Code> Responder::place_of(const Name& name, std::size_t lab
     if (alike.empty()) {
         place.services->readers().note(
             {.kind = control::ReaderKind::dns, .name = label, .is_unknown = true});
-        return std::unexpected(lookup.is_partial() ? Code::server_failure : Code::no_such_name);
+        return std::unexpected(lookup.knows(label) ? Code::no_such_name : Code::server_failure);
     }
     if (alike.size() > 1 && clashes_.size() < kDnsClashesMax && clashes_.insert(label).second)
         options_.on_clash(alike);

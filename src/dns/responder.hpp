@@ -122,7 +122,6 @@ private:
     std::size_t cached_ = 0;
     Records zone_records_;  ///< Of the present answer.
     HostAddresses host_addresses_;
-    AddressOwners address_owners_;
     /// `member_parents` of the overlay that needed them last.
     struct {
         std::string overlay;

@@ -78,7 +78,7 @@ TEST_F(Dns, an_instance_in_doubt_is_left_out_unless_it_is_the_last_with_its_tag)
     services->add("web", 2).tags = {"primary"};
     EXPECT_EQ(found("web.service.consul").size(), 2U);
     services->present_outlook = std::make_shared<control::Outlook>(
-        control::Outlook{.evidence = {{{"0000000000000002", services->instances.back().id},
+        control::Outlook{.evidence = {{{MemberId(2), services->instances.back().id},
                                        {.daemon = control::Evidence::Daemon::in_doubt}}}});
     EXPECT_EQ(found("web.service.consul"), Texts{"10.0.0.1"});
     EXPECT_EQ(found("primary.web.service.consul"), Texts{"10.0.0.2"});

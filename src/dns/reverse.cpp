@@ -1,9 +1,9 @@
 #include "dns/reverse.hpp"
 
+#include <algorithm>
 #include <ranges>
-#include <utility>
+#include <set>
 
-#include "base/subnet.hpp"
 #include "base/text.hpp"
 #include "control/services_lookup.hpp"
 #include "dns/zone.hpp"
@@ -49,61 +49,22 @@ std::optional<std::string> read_reverse_name(NameView name) {
     return std::nullopt;
 }
 
-void AddressOwners::Owners::add(const std::string& address, const std::string& label) {
-    if (label.empty()) return;
-    std::string& first = labels[address];
-    if (first.empty() || label < first) first = label;
-}
-
-Name AddressOwners::find(const control::Services& services, const std::string& overlay,
-                         const std::string& address) {
-    if (overlay != overlay_) *this = {};
-    overlay_ = overlay;
-    read_hosts(services.lookup());
-    const auto name_of = [&](const std::string& label, const std::string& kind) {
-        // The name of an overlay need not be one of DNS. Without it, the default one is meant.
-        Name name = parse_name(overlay).value_or(Name());
-        name.insert(name.begin(), {label, kind});
-        return name;
-    };
-    if (const auto host = hosts_.labels.find(address); host != hosts_.labels.end())
-        return name_of(host->second, "node");
-    read_services(services);
-    const auto instance = instances_.labels.find(address);
-    return instance == instances_.labels.end() ? Name() : name_of(instance->second, "service");
-}
-
-void AddressOwners::read_hosts(const control::ServiceLookup& lookup) {
-    if (hosts_.index == lookup.indexes().hosts) return;
-    hosts_ = {lookup.indexes().hosts};
-    for (const control::ServiceHost& host : lookup.hosts()) {
-        if (!host.is_listed()) continue;
-        for (const Endpoint& address : host.addresses) {
-            if (const auto bytes = address_bytes(address))
-                hosts_.add(*bytes, control::dns_label(host.name));
-        }
-    }
-}
-
-void AddressOwners::read_services(const control::Services& services) {
-    const control::ServiceLookup& lookup = services.lookup();
-    if (instances_.index == lookup.indexes().registrations) return;
-    instances_ = {lookup.indexes().registrations};
-    auto before = std::exchange(by_service_, {});
-    for (const control::ServiceSummary& service : services.list()) {
-        Owners& owners = by_service_[service.name] = std::move(before[service.name]);
-        if (owners.index != service.index) {
-            owners = {service.index};
-            const control::ServiceView view = services.find(service.name);
-            for (const auto& row : view.list->rows()) {
-                if (!row->instance.has_own_address) continue;
-                const auto address = parse_address(row->instance.address);
-                if (const auto bytes = address ? address_bytes(*address) : std::nullopt)
-                    owners.add(*bytes, control::dns_label(service.name));
-            }
-        }
-        for (const auto& [address, label] : owners.labels) instances_.add(address, label);
-    }
+Name owner_of(const control::ServiceLookup& lookup, const std::string& overlay,
+              const std::string& address) {
+    constexpr std::size_t kV4Bytes = 4;
+    Endpoint endpoint = address.size() == kV4Bytes ? Endpoint::v4(0, 0, 0, 0, 0) : Endpoint();
+    std::ranges::copy_backward(as_bytes(address), endpoint.ip.end());
+    if (address_bytes(endpoint) != address) return {};
+    const control::AddressOwners owners = lookup.owners_of(endpoint);
+    const bool is_host = !owners.hosts.empty();
+    std::set<std::string> labels;
+    for (const std::string& name : is_host ? owners.hosts : owners.services)
+        labels.insert(control::dns_label(name));
+    if (labels.empty()) return {};
+    // The name of an overlay need not be one of DNS. Without it, the default one is meant.
+    Name name = parse_name(overlay).value_or(Name());
+    name.insert(name.begin(), {*labels.begin(), is_host ? "node" : "service"});
+    return name;
 }
 
 }  // namespace grapevine::dns

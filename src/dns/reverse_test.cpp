@@ -1,5 +1,4 @@
 #include <gtest/gtest.h>
-#include <set>
 
 #include "dns/testing.hpp"
 
@@ -10,20 +9,8 @@ using namespace dns::testing;
 using Texts = std::vector<std::string>;
 using Way = Responder::Way;
 
-struct Summed : control::testing::ListedServices {
-    [[nodiscard]] std::vector<control::ServiceSummary> list() const override {
-        std::set<std::string> names;
-        for (const control::ServiceInstance& instance : instances) names.insert(instance.name);
-        std::vector<control::ServiceSummary> all;
-        all.reserve(names.size());
-        for (const std::string& name : names) all.push_back({name, index_of(name), 0, 0, {}});
-        return all;
-    }
-};
-
 struct Reverse : ::testing::Test, Bench {
     Reverse() : Bench({.default_overlay = [] { return "prod"; }}) {
-        services = std::make_shared<Summed>();
         services->add("web", 1);
         services->add("Shop.Api", 2, "10.9.9.9");
         services->add("zoo", 2, "10.9.9.9");
@@ -62,7 +49,7 @@ TEST_F(Reverse, other_addresses_are_left_to_other_servers) {
     EXPECT_EQ(ask("7.0.0.10.in-addr.arpa").code, Code::server_failure);
 }
 
-TEST_F(Reverse, only_what_has_changed_is_read_again) {
+TEST_F(Reverse, a_change_shows_at_once_and_no_list_is_read) {
     EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").code, Code::refused);
     services->finds = 0;
     EXPECT_EQ(ask("7.9.9.10.in-addr.arpa").code, Code::refused);
@@ -71,7 +58,7 @@ TEST_F(Reverse, only_what_has_changed_is_read_again) {
     ++services->present.registrations;
     EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").records, Texts{"web.service.prod.gv.internal."});
     EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"zoo.service.prod.gv.internal."});
-    EXPECT_EQ(services->finds, 1U);
+    EXPECT_EQ(services->finds, 0U);
     services->all_hosts.erase("0000000000000001");
     ++services->present.hosts;
     EXPECT_EQ(ask("1.0.0.10.in-addr.arpa").records, Texts{"db.service.prod.gv.internal."});

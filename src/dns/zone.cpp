@@ -1,6 +1,8 @@
 #include "dns/zone.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <span>
 
 #include "base/subnet.hpp"
 #include "base/text.hpp"
@@ -62,8 +64,7 @@ public:
         // A part of the records is a legal answer to ANY (RFC 8482).
         const bool is_wanted =
             record.type == type_ || (type_ == Type::any && is_address(record.type));
-        if (is_wanted && seen_.insert(record.data).second)
-            records_.all.push_back(std::move(record));
+        if (is_wanted && is_new(record.data)) records_.all.push_back(std::move(record));
     }
     void add(const std::vector<std::string>& addresses, const control::Labels& texts) {
         records_.has_addresses |= !addresses.empty();
@@ -71,15 +72,76 @@ public:
         if (type_ != Type::txt) return;
         for (const auto& [key, value] : texts) add(text_record(key + '=' + value));
     }
+    /// As `add(addresses_of(host), {})`, without the lists that take most of its time.
+    void add_best_of(std::span<const Endpoint> addresses) {
+        for (const Endpoint& address : addresses) {
+            if (needs_scope(address)) continue;
+            records_.has_addresses = true;
+            if (address.is_v4() == (type_ == Type::a))
+                return add(address_record(bytes_of(address)));
+        }
+    }
+    /// Before the first record.
+    void expect(std::size_t count) {
+        places_.assign(std::bit_ceil(2 * count + 1), 0);
+        if (type_ != Type::aaaa) records_.all.reserve(count);
+    }
     void add(Doubt doubt) { records_.doubt = std::max(records_.doubt, doubt); }
     [[nodiscard]] Records take() { return std::move(records_); }
 
     static bool is_address(Type type) { return type == Type::a || type == Type::aaaa; }
 
 private:
+    /// Notes that `data` will be that of the next record, unless an earlier one has it. A set of
+    /// the standard library would allocate for each of thousands of records.
+    bool is_new(const std::string& data) {
+        if (2 * records_.all.size() >= places_.size()) {
+            constexpr std::size_t kSlotsMin = 16;
+            places_.assign(std::max(kSlotsMin, 4 * places_.size()), 0);
+            for (std::uint32_t place = 0; const Record& each : records_.all)
+                slot_of(each.data) = ++place;
+        }
+        std::uint32_t& slot = slot_of(data);
+        if (slot != 0) return false;
+        slot = static_cast<std::uint32_t>(records_.all.size() + 1);
+        return true;
+    }
+    std::uint32_t& slot_of(const std::string& data) {
+        for (std::size_t at = std::hash<std::string>()(data);; ++at) {
+            std::uint32_t& slot = places_[at & (places_.size() - 1)];
+            if (slot == 0 || records_.all[slot - 1].data == data) return slot;
+        }
+    }
+
     Type type_;
-    std::set<std::string> seen_;
+    std::vector<std::uint32_t> places_;  ///< A hash table of the records' places, from 1.
     Records records_;
+};
+
+/// The addresses that instances have from their hosts, copied side by side. Rows and hosts are
+/// scattered over the heap. In loops as short as these, the processor fetches many of them at once.
+class HostAddressesOfRows {
+public:
+    explicit HostAddressesOfRows(const std::vector<const control::ServiceRow*>& rows) {
+        std::vector<std::span<const Endpoint>> scattered(rows.size());
+        for (std::size_t at = 0; at < rows.size(); ++at) {
+            const control::ServiceRow& row = *rows[at];
+            if (!row.instance.has_own_address && row.host) scattered[at] = row.host->addresses;
+        }
+        all_.reserve(rows.size());
+        for (const std::span<const Endpoint> addresses : scattered) {
+            for (const Endpoint& each : addresses) all_.push_back(each);
+            ends_.push_back(all_.size());
+        }
+    }
+
+    [[nodiscard]] std::span<const Endpoint> of(std::size_t row) const {
+        return std::span(all_).subspan(ends_[row], ends_[row + 1] - ends_[row]);
+    }
+
+private:
+    std::vector<Endpoint> all_;
+    std::vector<std::size_t> ends_{0};
 };
 
 /// Where an instance is.
@@ -213,7 +275,15 @@ Records service_records(const control::ServiceView& service, const control::Outl
     const control::Choice choice(outlook, subject.policy.value_or(outlook.policy),
                                  std::move(wanted));
     Collector records(type);
-    for (const control::ServiceRow* row : choice.used()) {
+    const std::vector<const control::ServiceRow*> used = choice.used();
+    if (needs_addresses) records.expect(used.size());
+    const HostAddressesOfRows of_hosts(used);
+    for (std::size_t at = 0; at < used.size(); ++at) {
+        if (Collector::is_address(type) && !of_hosts.of(at).empty()) {
+            records.add_best_of(of_hosts.of(at));
+            continue;
+        }
+        const control::ServiceRow* const row = used[at];
         const control::ServiceInstance& instance = row->instance;
         auto location = locate(*row, subject.suffix, type == Type::srv);
         if (!location) continue;
@@ -250,13 +320,13 @@ std::optional<Records> other_records(const control::ServiceLookup& lookup, const
 
 std::set<std::string> member_parents(const control::ServiceLookup& lookup) {
     std::set<std::string> parents;
-    for (const control::ServiceHost& host : lookup.hosts()) {
-        if (!host.is_listed()) continue;
-        const std::string label = control::dns_label(host.name);
+    lookup.visit_hosts([&](const control::HostBrief& host) {
+        if (!host.is_listed) return;
+        const std::string label = control::dns_label(lookup.host(host.id).value().name);
         for (std::size_t at = 1; at + 1 < label.size(); ++at) {
             if (label[at] == '-') parents.insert(label.substr(at + 1));
         }
-    }
+    });
     return parents;
 }
 

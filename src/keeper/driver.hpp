@@ -27,6 +27,7 @@ public:
     using Task = std::function<void()>;
     template <typename T>
     using Reply = std::function<void(const Outcome<T>&)>;
+    using TakeMembers = std::function<void(Outcome<std::vector<control::MemberView>>)>;
     /// What it stands for ends when it is destroyed.
     using Handle = std::shared_ptr<void>;
 
@@ -67,7 +68,7 @@ public:
                      const std::string& text) = 0;
 
     // -- The overlay, which refuses while it does not run. See overlay/services.hpp. --
-    virtual void read_members(Reply<std::vector<control::MemberView>> done) = 0;
+    virtual void read_members(TakeMembers done) = 0;
     virtual void read_entries(const std::string& after, Reply<service::EntryPage> done) = 0;
     virtual void write_entries(service::EntryWrites entries, Reply<void> done) = 0;
     virtual void watch_paths(std::vector<MemberId> hosts) = 0;

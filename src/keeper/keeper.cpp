@@ -169,17 +169,18 @@ void Keeper::take_paths(const service::PathReport& report) {
 
 Refusal Keeper::with_hint(Refusal refusal, const std::string& id) const {
     if (registry_.local().find(id) != nullptr) return refusal;
-    catalogue().visit(driver_.now(), [&](const control::ServiceInstance& instance) {
-        if (instance.id == id && !instance.is_own)
-            refusal.cure = fmt::format("'{}' has it: ask there", instance.host);
-    });
+    for (const auto& [host_id, host] : catalogue().host_table().records()) {
+        const auto found = host.instances.find(id);
+        if (found == host.instances.end() || found->second.is_hidden || host_id == registry_.self())
+            continue;
+        refusal.cure = fmt::format("'{}' has it: ask there", host.visible.description.name);
+        break;
+    }
     return refusal;
 }
 
 Outcome<OwnService> Keeper::find_own(const std::string& id) const {
-    auto view = registry_.local().view_of(driver_.now(), id);
-    if (!view) return std::unexpected(with_hint(view.error(), id));
-    return view;
+    return registry_.local().view_of(driver_.now(), id);
 }
 
 std::optional<std::string> Keeper::host_drain() const {
@@ -295,7 +296,8 @@ Outcome<std::shared_ptr<void>> Keeper::hold(const std::string& id, control::Serv
 }
 
 void Keeper::check_now(const std::string& id, Reply<OwnService> reply) {
-    if (const auto found = find_own(id); !found) return reply(found);
+    if (const auto found = find_own(id); !found)
+        return reply(std::unexpected(with_hint(found.error(), id)));
     checking_.push_back({id, driver_.now(), std::move(reply)});
     registry_.local().run_checks(moment(), id);
     advance();

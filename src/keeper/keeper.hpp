@@ -79,6 +79,7 @@ public:
         return registry_.local().list(driver_.now());
     }
     [[nodiscard]] Outcome<control::OwnService> find_own(const std::string& id) const override;
+    [[nodiscard]] Refusal with_hint(Refusal refusal, const std::string& id) const override;
     [[nodiscard]] std::optional<std::string> host_drain() const override;
     [[nodiscard]] std::vector<std::string> ids_of(const std::string& id) const override;
     [[nodiscard]] std::string id_for_program(const control::ServiceSpec& spec) const override {
@@ -116,6 +117,7 @@ public:
     void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
     /// For reports, and for the checkers of the simulator.
     [[nodiscard]] const service::Registry& registry() const { return registry_; }
+    [[nodiscard]] const status::Watch& status_watch() const { return status_.watch(); }
     void check_invariants() const;
 
 private:
@@ -137,8 +139,6 @@ private:
 
     [[nodiscard]] const service::Catalogue& catalogue() const { return registry_.catalogue(); }
     [[nodiscard]] service::Moment moment() const { return driver_.moment(); }
-    /// If another host has the instance that this one lacks, the cure names it.
-    [[nodiscard]] Refusal with_hint(Refusal refusal, const std::string& id) const;
     [[nodiscard]] Outcome<void> permit_put(const control::ServiceSpec& spec,
                                            const control::Registrar& by) const;
     void perform(service::Registry::Action action);

@@ -79,9 +79,10 @@ void Keeper::perform(service::Registry::Action action) {
                                       }));
             },
             [&](const Follower::ReadMembers& read) {
-                driver_.read_members(lifetime_.guard(
-                    [this, read](const Outcome<std::vector<control::MemberView>>& all) {
-                        registry_.follower().take_members(driver_.now(), read.reading, all);
+                driver_.read_members(
+                    lifetime_.guard([this, read](Outcome<std::vector<control::MemberView>> all) {
+                        registry_.follower().take_members(driver_.now(), read.reading,
+                                                          std::move(all));
                         advance();
                     }));
             },
@@ -92,6 +93,12 @@ void Keeper::perform(service::Registry::Action action) {
                         registry_.follower().take_page(driver_.now(), read.reading, page);
                         advance();
                     }));
+            },
+            [&](const Follower::Continue&) {
+                driver_.defer(lifetime_.guard([this] {
+                    registry_.follower().go_on(driver_.now());
+                    advance();
+                }));
             },
             [&](Follower::Erase& erase) {
                 // What is refused is still there at the next audit.

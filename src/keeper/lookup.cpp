@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <set>
 
-#include "base/text.hpp"
-
 namespace grapevine::keeper {
 
 bool Lookup::knows(const std::string& name) const {
     if (!is_settled()) return false;
-    if (!is_partial()) return true;
+    if (!is_partial() && (name.empty() || !registry_.follower().may_miss_services())) return true;
     const auto list = catalogue().find(name);
+    // Readers must learn that the last instance of this host has gone, or its drain would not end.
+    if (!is_partial()) return !list->rows().empty() || registry_.local().has_had(name);
     return std::ranges::any_of(list->rows(), [](const auto& row) {
         return row->instance.is_own && row->instance.is_available;
     });
@@ -19,17 +19,13 @@ bool Lookup::knows(const std::string& name) const {
 const std::vector<std::string>& Lookup::zones() const {
     const std::pair source(indexes().hosts, zone_label());
     if (std::exchange(zones_source_, source) == source) return zones_;
-    std::set<std::string> names;
-    for (const control::ServiceHost& host : hosts()) {
-        if (host.is_listed()) names.emplace(control::zone_of(host.labels, zone_label()));
-    }
+    std::set<std::string_view> names;
+    visit_hosts([&](const control::HostBrief& host) {
+        if (host.is_listed) names.insert(control::zone_of(host.labels, zone_label()));
+    });
     names.erase("");
-    return zones_ = {names.begin(), names.end()};
-}
-
-control::ServiceRows Lookup::find_on(const std::string& host_id) const {
-    const MemberId host(parse_number<std::uint64_t>(host_id, 16).value_or(0));
-    return catalogue().rows_on(host);
+    zones_.assign(names.begin(), names.end());
+    return zones_;
 }
 
 }  // namespace grapevine::keeper

@@ -37,8 +37,11 @@ public:
         return registry_.selector().zone_label();
     }
     [[nodiscard]] const std::vector<std::string>& zones() const override;
-    [[nodiscard]] std::vector<control::ServiceHost> hosts() const override {
-        return catalogue().hosts();
+    void visit_hosts(const std::function<void(const control::HostBrief&)>& visit) const override {
+        catalogue().host_table().visit_hosts(visit);
+    }
+    [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const override {
+        return catalogue().host(id);
     }
     [[nodiscard]] std::optional<control::ServiceHost> host_named(
         std::string_view name) const override {
@@ -47,7 +50,18 @@ public:
     [[nodiscard]] std::optional<control::ServiceHost> own_host() const override {
         return catalogue().host(registry_.self());
     }
-    [[nodiscard]] control::ServiceRows find_on(const std::string& host_id) const override;
+    [[nodiscard]] control::ServiceRows find_on(MemberId host) const override {
+        return catalogue().rows_on(host);
+    }
+    [[nodiscard]] std::set<MemberId> hosts_changed_since(std::uint64_t index) const override {
+        return catalogue().lists().hosts_changed_since(index);
+    }
+    [[nodiscard]] std::vector<control::ListedService> listed_services() const override {
+        return catalogue().lists().listed_services();
+    }
+    [[nodiscard]] control::AddressOwners owners_of(const Endpoint& address) const override {
+        return catalogue().lists().owners_of(address);
+    }
 
 private:
     [[nodiscard]] const service::Catalogue& catalogue() const { return registry_.catalogue(); }

@@ -51,6 +51,7 @@ public:
         watch_.add_conditions(driver_.now(), found);
     }
     [[nodiscard]] const status::History& stored() const { return watch_.history(); }
+    [[nodiscard]] const status::Watch& watch() const { return watch_; }
     void check_invariants() const { watch_.check_invariants(); }
 
     // -- control::OverlayStatus --

@@ -170,6 +170,20 @@ bool is_this_member(const Settings& settings, const Endpoint& bound, const Endpo
 
 }  // namespace
 
+bool may_miss_seeds(Instant now, const Overlay& overlay, const Endpoint& bound) {
+    return std::ranges::any_of(overlay.seeds().reports(now), [&](const Seeds::Report& seed) {
+        const auto is_own = [&](const Endpoint& endpoint) {
+            return is_this_member(overlay.settings(), bound, endpoint);
+        };
+        if (std::ranges::none_of(seed.endpoints, is_own)) return true;
+        // A name can list several hosts. But a host's own name may also have addresses that its
+        // daemon does not use.
+        return std::ranges::any_of(seed.endpoints, [&](const Endpoint& each) {
+            return !is_own(each) && !each.is_loopback() && (each.is_v4() || !bound.is_v4());
+        });
+    });
+}
+
 bool may_be_first(Instant now, const Overlay& overlay, const Endpoint& bound) {
     const std::vector<Seeds::Report> seeds = overlay.seeds().reports(now);
     if (seeds.empty()) return true;

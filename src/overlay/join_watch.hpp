@@ -15,6 +15,8 @@ std::vector<control::SeedReport> seed_reports(Instant now, const Overlay& overla
 
 /// See service::EntryPage::may_be_first.
 [[nodiscard]] bool may_be_first(Instant now, const Overlay& overlay, const Endpoint& bound);
+/// See service::EntryPage::may_miss_seeds.
+[[nodiscard]] bool may_miss_seeds(Instant now, const Overlay& overlay, const Endpoint& bound);
 
 /// Finds the conditions of one overlay that only its own thread can see.
 class OverlayWatch {

@@ -132,6 +132,7 @@ service::EntryPage read_services(const Overlay& overlay, Instant now, const Endp
                        (overlay.seeds().has_cache() && map.cells().count() == 0);
     // This visits every member, and only the last page is asked for it.
     if (page.next.empty()) page.may_be_first = may_be_first(now, overlay, bound);
+    page.may_miss_seeds = !page.is_complete && may_miss_seeds(now, overlay, bound);
     page.is_newcomer =
         !overlay.seeds().has_cache() && overlay.node().membership().member_count() > 1;
     for (protocol::StateEntry& entry : listed.entries)

@@ -61,7 +61,7 @@ inline constexpr std::size_t kAccusersMax = 256;
 inline constexpr std::size_t kFlapsMax = 1024;
 /// Members that a host declares dead or suspects together if none of them answers. Each one must
 /// refute that when the link works again, and each refutation goes to all members.
-/// At the limit: the host finds them dead a few at a time.
+/// At the limit: the host declares none dead, and only reports that it is cut off.
 inline constexpr std::size_t kRollCallMembersMax = 256;
 /// Counters of the heartbeat detector in one round: eight packets, the first counter of each is the
 /// sender's own. At one round per second that is 9 kB/s, for any number of members.

@@ -158,6 +158,7 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
     if (from == membership_.self()) return;
     counters_.sections_received += packet.size();
     told_by_ = from;
+    note_backlog(now);
     note_contact(now, from);
     membership_.heard_from(now, from);
     paths_.heard(now, from);
@@ -179,7 +180,7 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
 
 void Node::introduce(Instant now, MemberId peer) {
     if (peer == membership_.self()) return;
-    answered_at_ = now;
+    note_answer(now);
     tell(peer, membership_.self());
     note_contact(now, peer);
     membership_.heard_from(now, peer);
@@ -352,13 +353,13 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
         Overloaded{
             [&]<OneOf<wire::Ping, wire::Heartbeats> T>(const T& probe) {
                 // The detector that gossips heartbeats asks no questions.
-                if constexpr (std::is_same_v<T, wire::Heartbeats>) answered_at_ = now;
+                if constexpr (std::is_same_v<T, wire::Heartbeats>) note_answer(now);
                 detector_->handle(now, from, probe);
                 settle(now);
                 compare(now, from, probe.summary);
             },
             [&]<OneOf<wire::Ack, wire::Nack> T>(const T& answer) {
-                answered_at_ = now;
+                note_answer(now);
                 handle_answer(now, from, answer);
             },
             [&](const wire::PingReq& request) { detector_->handle(now, from, request); },
@@ -370,6 +371,7 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
                 detector_->handle(now, from, request);
             },
             [&](const wire::BurstVerdict& verdict) {
+                note_answer(now);
                 // Ignore a verdict of death about another incarnation than the one we know.
                 const Member* target = membership_.find(verdict.target);
                 if (target == nullptr) return;
@@ -377,9 +379,7 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
                 detector_->handle(now, from, verdict);
             },
             [&](const wire::RumorPush& push) { handle_push(now, from, push); },
-            [&](const wire::RumorFeedback& feedback) {
-                rumors_.handle_feedback(now, from, feedback);
-            },
+            [&](const wire::RumorFeedback& feedback) { rumors_.handle_feedback(from, feedback); },
             [&](const wire::SyncDigest& digest) { handle_digest(now, from, digest); },
             [&](const wire::SyncEntries& entries) { handle_entries(now, from, entries); },
             [&](const wire::SyncPull& pull) { handle_pull(from, pull); },
@@ -451,7 +451,7 @@ void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) 
         settle(now);
     }
     if (push.number == wire::kToldDirectly || push.number == wire::kToldOnRequest) return;
-    rumors_.handle_push(now, from, push, known);
+    rumors_.handle_push(from, push, known);
 }
 
 bool Node::handle_delta(Instant now, MemberId from, const wire::StateDelta& delta) {

@@ -217,7 +217,8 @@ public:
     [[nodiscard]] const Paths& paths() const { return paths_; }
     /// When a member last answered this one, if that is longer ago than three seconds and than the
     /// detector ever waits. The earliest instant if none has. This costs no datagram, and does not
-    /// wait for deaths, so it holds for any size of the overlay.
+    /// wait for deaths, so it holds for any size of the overlay. While no probe of ours is
+    /// unanswered, any packet counts as an answer: a slow node probes rarely.
     [[nodiscard]] std::optional<Instant> last_answer_if_overdue(Instant now) const;
     [[nodiscard]] const PathWatch& path_watch() const { return path_watch_; }
     [[nodiscard]] const Zones& zones() const { return zones_; }
@@ -301,10 +302,16 @@ private:
     void advance_roll_call(Instant now);
     /// Call this for each sign of life of another member.
     void note_contact(Instant now, MemberId from);
+    /// A member has shown that it receives our packets.
+    void note_answer(Instant now);
+    /// No member answers, and there are too many for a roll call. Then we accuse none of them.
+    [[nodiscard]] bool is_cut_off_from_many(Instant now) const;
     /// What `to` may be told about `member`; kNobody stands for any receiver.
     [[nodiscard]] std::optional<wire::RumorItem> item_for(MemberId to, MemberId member) const;
     [[nodiscard]] bool is_competent(const wire::Accusation& accusation) const;
     void pass_on(MemberId from, const wire::Accusation& accusation);
+    /// Call this for each packet.
+    void note_backlog(Instant now);
     void follow_overload(Instant now);
     void apply_slowdown(Instant now);
     [[nodiscard]] bool is_worth_telling() const;
@@ -385,6 +392,8 @@ private:
     std::set<MemberId> unreached_;
     Instant unreached_until_ = kNever;
     Instant answered_at_ = Instant::min();
+    bool is_awaiting_answer_ = true;  ///< We have sent a probe since the last answer.
+    Instant received_at_ = Instant::min();
     Coordinates coordinates_;
     Paths paths_;
     PathWatch path_watch_;

@@ -45,6 +45,8 @@ bool Node::settle_membership(Instant now) {
                          if (may_tell(message.to)) tell(message.to, message.member);
                      },
                      [&](const Membership::Confirm& confirm) {
+                         if (is_cut_off_from_many(now))
+                             return membership_.postpone_verdict(now, confirm.member);
                          if (confirm_outside(now, confirm.member)) return;
                          detector_->confirm(now, confirm.member);
                      },
@@ -70,7 +72,8 @@ void Node::apply_change(Instant now, const MemberChange& change) {
             case MemberChange::Kind::returned:
                 clocks_.members_changed(now, kNobody);
                 if (wall_zero_us_ != 0) clocks_.met(now);
-                detector_->note_arrival(now);
+                detector_->note_arrival(now, id);
+                path_watch_.note_arrival(now, id);
                 if (!zones_.is_on()) {
                     detector_->add(id);
                     link(now, id);
@@ -132,8 +135,11 @@ void Node::place(const wire::MemberRecord& record) {
 
 void Node::send_probe(MemberId to, ProbeMessage& message) {
     const wire::Summary summary = {view_fingerprint(), events_.summary(), state_.summary()};
-    if (auto* ping = std::get_if<wire::Ping>(&message)) ping->summary = summary;
-    if (auto* beats = std::get_if<wire::Heartbeats>(&message)) beats->summary = summary;
+    auto* const ping = std::get_if<wire::Ping>(&message);
+    auto* const beats = std::get_if<wire::Heartbeats>(&message);
+    if (ping != nullptr) ping->summary = summary;
+    if (beats != nullptr) beats->summary = summary;
+    is_awaiting_answer_ |= ping != nullptr || beats != nullptr;
     std::visit([&](auto& probe) { waiting_for(to).probes.emplace_back(std::move(probe)); },
                message);
 }
@@ -150,6 +156,7 @@ bool Node::settle_detector(Instant now) {
             send_probe(probe.to, probe.message);
         },
         [&](const Detector::Missed& missed) {
+            if (is_cut_off_from_many(now)) return;
             membership_.missed(now, missed.member);
             paths_.missed(now, missed.member);
             // The silence of the only other member says nothing more.
@@ -328,7 +335,7 @@ void Node::flush(Instant now, Waiting& waiting) {
     put_items(waiting.items, wire::kToldDirectly);
     put_items(waiting.repairs, wire::kToldOnRequest);
 
-    if (auto push = rumors_.fill(now, waiting.to, room)) put(std::move(*push));
+    if (auto push = rumors_.fill(waiting.to, room)) put(std::move(*push));
     for (wire::Section& section : waiting.sections) put(std::move(section));
     emit();
     packets_.give_back(std::move(waiting.sections));

@@ -7,6 +7,13 @@
 
 namespace grapevine::protocol {
 
+/// A driver reads the clock once for all datagrams that it finds in its socket.
+void Node::note_backlog(Instant now) {
+    if (std::exchange(received_at_, now) != now) return;
+    detector_->note_waiting(now);
+    path_watch_.note_waiting(now);
+}
+
 void Node::follow_overload(Instant now) {
     // The gossip of a small group is not what overloads its hosts.
     const bool is_large = membership_.member_count() >= ServiceBatch::kMembersMin;

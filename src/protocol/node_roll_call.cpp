@@ -45,6 +45,7 @@ void Node::advance_roll_call(Instant now) {
 /// After we were alone, the members that we declared dead probably run. Each of them gets its
 /// accusation directly, and refutes it before other members hear of it.
 void Node::note_contact(Instant now, MemberId from) {
+    if (!is_awaiting_answer_) answered_at_ = now;
     if (zones_.is_inside(from)) {
         roll_call_.heard_inside(now);
     } else {
@@ -57,6 +58,15 @@ void Node::note_contact(Instant now, MemberId from) {
     } else if (now >= unreached_until_) {
         unreached_.clear();
     }
+}
+
+void Node::note_answer(Instant now) {
+    answered_at_ = now;
+    is_awaiting_answer_ = false;
+}
+
+bool Node::is_cut_off_from_many(Instant now) const {
+    return membership_.peer_count() > kRollCallMembersMax && last_answer_if_overdue(now);
 }
 
 std::optional<wire::RumorItem> Node::item_for(MemberId to, MemberId member) const {

@@ -20,6 +20,7 @@ Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& rem
             host.status = stored.status;
             host.since = stored.since;
         }
+        host.was_present_at_stop = stored.status && control::is_present(*stored.status);
         host.detour = stored.detour;
         host.was_found_off = stored.was_found_off;
         host.breaks = {stored.breaks.begin(), stored.breaks.end()};
@@ -66,7 +67,8 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     if (entry.content) {
         held = HeldEntry{.content = Bytes(entry.content->begin(), entry.content->end()),
                          .digest = entry.digest,
-                         .written = now - entry.age};
+                         .written = now - entry.age,
+                         .load = load_};
     }
     if (entry.name.is_trouble()) {
         take_trouble(found, entry.name.id, std::move(held));
@@ -81,7 +83,8 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     if (entry.name.kind == EntryKind::host) {
         host.described = held && decode_host(held->content) ? held : std::nullopt;
         host.open_described = entry.open;
-        if (entry.open) host.described = HeldEntry{.content = {}, .digest = entry.digest};
+        if (entry.open)
+            host.described = HeldEntry{.content = {}, .digest = entry.digest, .load = load_};
         return derive(now, found);
     }
     auto statuses = held ? decode_statuses(held->content) : Result<PublishedStatuses>();
@@ -98,6 +101,7 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
         for (auto& [id, instance] : host.instances) renew(instance);
     }
     if (before.has_notes != host.statuses.has_notes) lists_.drop_rows(host);
+    if (before.has_readers() != host.statuses.has_readers()) saved_.note_change(found->first);
     for (auto& [id, instance] : host.instances) {
         if (instance.is_consul &&
             before.checks_of(instance.number) != host.statuses.checks_of(instance.number))
@@ -155,7 +159,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
     }
     const auto [found, is_new] = instances.try_emplace(id);
     InstanceRecord& instance = found->second;
-    instance.held.is_loaded = true;
+    instance.held.load = load_;
     instance.held.digest = entry.digest;
     if (std::ranges::equal(instance.held.content, *entry.content)) return;
     if (is_new) {
@@ -170,6 +174,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
         instance.added_at = is_settled_ ? instance.first_at : now - entry.age;
         lists_.add(published->name, {host->first, found->first}, instance);
     }
+    lists_.uncount(instance);
     instance.held.content = Bytes(entry.content->begin(), entry.content->end());
     instance.held.written = now - entry.age;
     instance.number = published->number;
@@ -183,7 +188,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
 
 void Catalogue::remove(Instant now, HostRecords::iterator host, const std::string& id) {
     const auto found = host->second.instances.find(id);
-    const InstanceRecord& instance = found->second;
+    InstanceRecord& instance = found->second;
     std::vector<InstancePlace> checkers =
         instance.external.empty() ? std::vector<InstancePlace>() : lists_.checkers_of(instance);
     std::erase(checkers, InstancePlace(host->first, id));
@@ -193,7 +198,7 @@ void Catalogue::remove(Instant now, HostRecords::iterator host, const std::strin
         --size_;
     }
     wake(*instance.name);
-    lists_.remove(*instance.name, {host->first, id});
+    lists_.remove({host->first, id}, instance);
     lists_.note_registration();
     host->second.removed_at = now;
     host->second.breaks.erase(instance.number);
@@ -215,38 +220,38 @@ bool Catalogue::confirm(const EntryName& name, std::uint64_t digest) {
         held = &found->second;
     }
     if (held == nullptr || held->digest != digest) return false;
-    held->is_loaded = true;
+    held->load = load_;
     return true;
 }
 
 void Catalogue::begin_load() {
     for (const auto& [name, service] : expected_) unloaded_.insert(name);
-    for (auto& [id, host] : table_.records()) {
-        if (host.retirement) host.retirement->is_loaded = false;
-        if (host.described) host.described->is_loaded = false;
-        if (host.reported) host.reported->is_loaded = false;
-        for (auto& [instance_id, instance] : host.instances) instance.held.is_loaded = false;
-        for (auto& [instance_id, note] : host.notes) note.is_loaded = false;
-    }
+    ++load_;
 }
 
-void Catalogue::end_load(Instant now) {
+std::optional<MemberId> Catalogue::end_load(Instant now, MemberId first, std::size_t hosts_max) {
     std::vector<EntryName> gone;
-    for (const auto& [id, host] : table_.records()) {
-        if (host.described && !host.described->is_loaded) gone.push_back({id, EntryKind::host});
+    auto each = table_.records().lower_bound(first);
+    for (; each != table_.records().end() && hosts_max > 0; ++each, --hosts_max) {
+        const auto& [id, host] = *each;
+        const auto is_gone = [&](const std::optional<HeldEntry>& held) {
+            return held && held->load != load_;
+        };
+        if (is_gone(host.described)) gone.push_back({id, EntryKind::host});
         for (const auto& [instance_id, instance] : host.instances) {
-            if (!instance.held.is_loaded) gone.push_back({id, EntryKind::instance, instance_id});
+            if (instance.held.load != load_) gone.push_back({id, EntryKind::instance, instance_id});
         }
         for (const auto& [instance_id, note] : host.notes) {
-            if (!note.is_loaded) gone.push_back(note_name(id, instance_id));
+            if (note.load != load_) gone.push_back(note_name(id, instance_id));
         }
-        if (host.reported && !host.reported->is_loaded) gone.push_back({id, EntryKind::statuses});
-        if (host.retirement && !host.retirement->is_loaded)
-            gone.push_back({id, EntryKind::retirement});
+        if (is_gone(host.reported)) gone.push_back({id, EntryKind::statuses});
+        if (is_gone(host.retirement)) gone.push_back({id, EntryKind::retirement});
     }
+    const auto next = each == table_.records().end() ? std::nullopt : std::optional(each->first);
     for (const std::string& name : unloaded_)
         gone.push_back({kNobody, EntryKind::expectation, name});
     for (EntryName& name : gone) take_entry(now, {.name = std::move(name)});
+    return next;
 }
 
 // -- Members --
@@ -348,6 +353,7 @@ void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
     HostRecord& host = found->second;
     if (std::exchange(host.has_reserve, has_reserve) == has_reserve) return;
     lists_.drop_rows(host);
+    for (auto& [unused, instance] : host.instances) lists_.count(host, instance);
     if (host.status == control::MemberStatus::left) lists_.note_host_change();
 }
 
@@ -361,6 +367,8 @@ Instant Catalogue::end_of_grace(Instant now, HostRecords::iterator found,
     const bool has_lost_state = heir->visible.description.name == visible.description.name;
     const Instant end = std::min(host.grace_until(), heir->since + kHandOverGrace);
     if (has_lost_state && now < end) return end;
+    // Its grace is over, but its instances can still be a reserve.
+    if (now < table_.hand_over_until(host, visible)) return Instant::min();
     host.was_found_off = true;
     saved_.note_change(found->first);
     for (auto& [unused, instance] : host.instances) renew(instance);
@@ -372,12 +380,15 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
     const MemberId id = found->first;
     HostRecord& host = found->second;
     touched_.insert(id);
+    table_.follow_reads(id, host);
     if (!host.is_member || id == table_.self()) host.open_description();
     // A retirement ends with the return of its host, also before the entry is removed. A death of
     // which we only hear late does not end it.
+    // The members retire a host as soon as it has an heir, which must not cut the hand-over short.
     const bool is_retired =
         host.retirement && !host.is_present() &&
-        (!host.is_seen_going || host.came_at <= host.retirement->written + kClockTolerance);
+        (!host.is_seen_going || host.came_at <= host.retirement->written + kClockTolerance) &&
+        (host.visible.is_retired || now >= table_.hand_over_until(host, host.visible));
     if (is_retired && host.is_member) outbox_.push(Retired{id});
     if (!host.is_member && host.status && (is_retired || now >= host.since + kRememberedMax)) {
         host.forgotten_as = std::exchange(host.status, std::nullopt);
@@ -403,7 +414,9 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
         derive(now, found, instance_id, instance, is_changed);
 
     timers_.erase({host.due, id});
+    const Instant handed_over = is_there ? now : table_.hand_over_until(host, host.visible);
     host.due = is_in_grace                      ? grace_until
+               : now < handed_over              ? handed_over
                : host.status && !host.is_member ? host.since + kRememberedMax
                                                 : kNever;
     if (host.due != kNever) timers_.emplace(host.due, id);
@@ -419,14 +432,21 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
                              !host.notes.empty() || host.retirement;
     if (host.status || has_entries || !is_settled_) return;
     saved_.note_change(id);
+    timers_.erase({host.due, id});
     table_.erase(found);
 }
 
 void Catalogue::derive(Instant now, HostRecords::iterator host, const std::string& id,
                        InstanceRecord& instance, bool is_changed) {
-    if (!instance.external.empty())
-        return merge(now, lists_.checkers_of(instance), is_changed ? &instance : nullptr);
     const Status published = host->second.statuses.status_of(instance.number);
+    if (!instance.external.empty()) {
+        const VisibleHost& visible = host->second.visible;
+        const Vote vote{published, visible.is_up, visible.status == control::MemberStatus::alive};
+        const bool is_same = std::exchange(instance.vote, vote) == vote && !is_changed;
+        // Every host can be a checker, and each audit derives all of them.
+        if (is_same && instance.is_hidden) return;
+        return merge(now, lists_.checkers_of(instance), is_changed ? &instance : nullptr);
+    }
     const bool is_lost = !host->second.visible.is_up && published != Status::maintenance;
     stand(now, host, id, instance, is_lost ? Status::critical : published, is_changed);
 }
@@ -450,6 +470,7 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
     instance.fallback = fallback;
     instance.is_unconfirmed = is_unconfirmed;
     if (instance.index != 0 && is_like(instance.standing)) {
+        lists_.count(facts, instance);
         if (!is_changed && has_other_fallback) renew(instance);
         if (!is_changed) return;
         standing.since = instance.standing.since;
@@ -461,6 +482,8 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
                                                : facts.since;
     }
     instance.standing = standing;
+    lists_.count(facts, instance);
+    touched_.insert(host->first);
     instance.row.reset();
     instance.index = wake(*instance.name);
     saved_.note_change(host->first);
@@ -486,6 +509,8 @@ void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,
         InstanceRecord& other = other_host.instances.find(place.second)->second;
         if (&other == &instance || std::exchange(other.is_hidden, true)) continue;
         --size_;
+        lists_.uncount(other);
+        touched_.insert(place.first);
         if (was_hidden && other.standing.status == instance.standing.status)
             instance.standing.since = other.standing.since;
         outbox_.push(Removed{lists_.view_of(place.first, other_host, place.second, other, now)});
@@ -498,6 +523,7 @@ void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,
 
 void Catalogue::show(MemberId id, HostRecord& host, VisibleHost visible) {
     wake_namesakes(host.visible.description.name);
+    if (visible.description.name != host.visible.description.name) lists_.drop_order(host);
     table_.set_visible(id, std::move(visible));
     wake_namesakes(host.visible.description.name);
     lists_.note_host_change();
@@ -559,6 +585,9 @@ void Catalogue::check_invariants() const {
                "an endless grace");
         timers += host.due == kNever ? 0 : 1;
         for (const auto& [unused, instance] : host.instances) {
+            assert(instance.counted.is_listed == (!instance.is_hidden && !host.hides_instances()));
+            assert(instance.counted.is_on_listed_host ==
+                   (instance.counted.is_listed && host.is_listed()));
             if (instance.is_hidden) continue;
             ++listed;
             if (!is_available(instance.standing.status)) continue;
@@ -569,9 +598,9 @@ void Catalogue::check_invariants() const {
     assert(timers == timers_.size() && listed == size_);
 }
 
-std::map<MemberId, std::optional<StoredHost>> Catalogue::take_unsaved() {
+std::map<MemberId, std::optional<StoredHost>> Catalogue::take_unsaved(std::size_t hosts_max) {
     if (!is_settled_) return {};
-    return saved_.take_unsaved(table_.records());
+    return saved_.take_unsaved(table_.records(), hosts_max);
 }
 
 }  // namespace grapevine::service

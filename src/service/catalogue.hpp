@@ -125,7 +125,10 @@ public:
 
     /// The entries that are taken until `end_load` are all that there are.
     void begin_load();
-    void end_load(Instant now);
+    /// Removes the other entries of `hosts_max` hosts, beginning with `first`. Returns the host
+    /// with which the next call must go on, if there is one.
+    std::optional<MemberId> end_load(Instant now, MemberId first = MemberId(0),
+                                     std::size_t hosts_max = SIZE_MAX);
     /// The start is over. Until then, hosts are unknown for a moment, so changes are neither
     /// reported by instance nor do they count for ages. Reports all instances.
     void settle(Instant now);
@@ -136,7 +139,8 @@ public:
     }
     [[nodiscard]] std::optional<Action> poll();
     /// What must be stored of the hosts that have changed since the last call; nothing: remove it.
-    [[nodiscard]] std::map<MemberId, std::optional<StoredHost>> take_unsaved();
+    [[nodiscard]] std::map<MemberId, std::optional<StoredHost>> take_unsaved(
+        std::size_t hosts_max = SIZE_MAX);
     [[nodiscard]] bool has_unsaved() const { return is_settled_ && saved_.has_unsaved(); }
     void check_invariants() const;
     void drop_unread_lists() { lists_.drop_unread_lists(); }
@@ -167,7 +171,6 @@ public:
         return lists_.names_like(label);
     }
     [[nodiscard]] auto rows_on(MemberId id) const { return lists_.rows_on(id); }
-    [[nodiscard]] auto hosts() const { return table_.hosts(); }
     [[nodiscard]] auto host(MemberId id) const { return table_.host(id); }
     [[nodiscard]] auto host_named(std::string_view name) const { return table_.host_named(name); }
     [[nodiscard]] auto own_description() const { return table_.own_description(); }
@@ -211,6 +214,7 @@ private:
     SavedHosts saved_;
     ExpectedServices expected_;
     std::set<std::string> unloaded_;  ///< Of these, the ones that the running load has not had.
+    std::uint32_t load_ = 0;          ///< The number of the last load.
     std::uint64_t own_version_ = 0;
     std::uint64_t members_version_ = 0;
     std::size_t size_ = 0;                           ///< Without those that are hidden.

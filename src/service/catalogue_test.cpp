@@ -13,6 +13,14 @@ using namespace std::chrono_literals;
 constexpr MemberId kSelf{1};
 constexpr MemberId kOther{2};
 
+std::vector<control::ServiceHost> hosts_of(const Catalogue& catalogue) {
+    std::vector<control::ServiceHost> all;
+    catalogue.host_table().visit_hosts([&](const control::HostBrief& host) {
+        if (host.is_known) all.push_back(catalogue.host(host.id).value());
+    });
+    return all;
+}
+
 /// A catalogue and its clock.
 struct CatalogueTest : testing::Test {
     Catalogue catalogue{WallTime{1'000'000}};
@@ -385,8 +393,8 @@ TEST_F(CatalogueTest, hosts_that_share_a_name_get_their_ids_unless_only_one_is_u
 TEST_F(CatalogueTest, the_longest_names_of_hosts_stay_distinct_as_labels) {
     named(kOther, std::string(63, 'a') + '1', control::MemberStatus::alive);
     named(MemberId(1ULL << 32U), std::string(63, 'a') + '2', control::MemberStatus::alive);
-    ASSERT_EQ(catalogue.hosts().size(), 2U);
-    for (const auto& host : catalogue.hosts())
+    ASSERT_EQ(hosts_of(catalogue).size(), 2U);
+    for (const auto& host : hosts_of(catalogue))
         EXPECT_EQ(catalogue.host_named(host.name).value().id, host.id);
 }
 
@@ -477,10 +485,10 @@ TEST_F(CatalogueTest, a_dead_host_is_remembered_for_a_day_or_until_it_is_forgott
     next.settle(now + 1h);
     EXPECT_EQ(next.host(kOther).value().status, control::MemberStatus::dead);
     next.forget_member(now + 1h, MemberId(3));
-    EXPECT_EQ(next.hosts().size(), 1U);
+    EXPECT_EQ(hosts_of(next).size(), 1U);
     EXPECT_EQ(next.deadline(), now + Catalogue::kRememberedMax);
     next.advance(next.deadline());
-    EXPECT_TRUE(next.hosts().empty());
+    EXPECT_TRUE(hosts_of(next).empty());
     EXPECT_EQ(next.take_unsaved().at(kOther), std::nullopt);
 }
 

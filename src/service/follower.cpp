@@ -21,11 +21,13 @@ auto opening_of(MemberId host, std::string place, std::string value) {
     };
 }
 
-/// Nothing for news that is no entry of services.
-std::optional<EntryChange> change_in(const control::LogItem::What& news) {
-    const auto* const state = std::get_if<control::LogItem::State>(&news);
-    if (state == nullptr || !state->key.starts_with(kPrefix)) return std::nullopt;
-    return EntryChange{state->key, state->entry ? &*state->entry : nullptr};
+bool is_entry_of_services(const control::LogItem& item) {
+    const auto* const state = std::get_if<control::LogItem::State>(&item.what);
+    return state != nullptr && state->key.starts_with(kPrefix);
+}
+
+EntryChange change_in(const control::LogItem::State& state) {
+    return {state.key, state.entry ? &*state.entry : nullptr};
 }
 
 /// A reading takes microseconds for each instance and host, and should use little of a processor.
@@ -52,6 +54,7 @@ void Follower::start(Instant now, bool has_seeds) {
 void Follower::stop(Refusal reason) {
     is_running_ = is_loaded_ = false;
     reading_.reset();
+    backlog_.clear();
     settling_.reset();
     next_reading_ = kNever;
     if (GV_MUTANT(answer_after_leave)) return;
@@ -63,44 +66,105 @@ void Follower::stop(Refusal reason) {
 // -- What the overlay reports --
 
 void Follower::take_news(Instant now, std::vector<control::LogItem>& items) {
-    // The reading that follows a start finds whatever is reported before it.
-    if (is_running_) {
-        std::vector<EntryChange> changes;
-        for (const control::LogItem& item : items) {
-            if (const auto change = change_in(item.what)) changes.push_back(*change);
-        }
-        const ProvenEntries proven =
-            proven_by_manifests(overlay_, catalogue_.host_table(), changes);
-        for (const control::LogItem& item : items) note(now, item.what, proven);
+    std::vector<control::LogItem> others;
+    for (control::LogItem& item : items) {
+        const bool is_ours = is_entry_of_services(item);
+        // The reading that follows a start finds whatever is reported before it.
+        if (is_running_ && is_ours)
+            note_entry(now, std::get<control::LogItem::State>(std::move(item.what)));
+        if (is_running_ && !is_ours) note(now, item.what);
+        if (!is_ours) others.push_back(std::move(item));
     }
-    std::erase_if(items, [](const auto& item) { return change_in(item.what).has_value(); });
+    items = std::move(others);
+    if (!has_asked_to_continue_) work(now);
 }
 
-void Follower::note(Instant now, const control::LogItem::What& news, const ProvenEntries& proven) {
+void Follower::note(Instant now, const control::LogItem::What& news) {
     using Item = control::LogItem;
-    std::visit(
-        Overloaded{
-            [&](const Item::State& changed) {
-                const auto change = change_in(news);
-                if (!change) return;
-                if (changed.key == kAllEntriesKey) return read_again();
-                if (reading_) reading_->changed_keys.insert(changed.key);
-                take_entry(now, *change, proven);
-            },
-            [&](const Item::StateReload&) { read_again(); },
-            [&](const Item::Member& changed) { take_member(now, changed.member, changed.kind); },
-            [&](const Item::Members& changed) {
-                for (const control::MemberView& member : changed.members)
-                    take_member(now, member, changed.kind);
-            },
-            [&](const Item::View& view) {
-                if (!settling_) return;
-                settling_->has_steady_view = view.size > 1;
-                if (!reading_) next_reading_ = now;
-            },
-            [](const auto& /*nothing about services*/) {},
-        },
-        news);
+    std::visit(Overloaded{
+                   [&](const Item::StateReload&) { read_again(); },
+                   [&](const Item::Member& changed) { note_member(now, changed); },
+                   [&](const Item::Members& changed) {
+                       for (const control::MemberView& member : changed.members)
+                           note_member(now, {changed.kind, member});
+                   },
+                   [&](const Item::View& view) {
+                       if (!settling_) return;
+                       settling_->has_steady_view = view.size > 1;
+                       if (!reading_) next_reading_ = now;
+                   },
+                   [](const auto& /*nothing about services*/) {},
+               },
+               news);
+}
+
+void Follower::note_entry(Instant now, control::LogItem::State changed) {
+    if (changed.key == kAllEntriesKey) return read_again();
+    const auto name = parse_key(changed.key);
+    if (!name) return;
+    if (reading_) reading_->changed_keys.insert(changed.key);
+    // The answer to a write of this host comes right after its news, and must find it listed.
+    const bool may_be_ours = name->host == catalogue_.host_table().self() ||
+                             name->kind == EntryKind::expectation ||
+                             name->kind == EntryKind::retirement;
+    if (may_be_ours) return take_entry(now, change_in(changed), {});
+    defer(name->host, std::move(changed));
+}
+
+void Follower::note_member(Instant now, control::LogItem::Member changed) {
+    const MemberId id = changed.member.id;
+    if (reading_) reading_->changed_members.insert(id);
+    if (id == catalogue_.host_table().self()) return take_member(now, changed);
+    defer(id, std::move(changed));
+}
+
+void Follower::defer(MemberId host, Backlog::Change change) {
+    if (backlog_.add(host, std::move(change))) return;
+    backlog_.clear();
+    read_again();
+}
+
+void Follower::go_on(Instant now) {
+    has_asked_to_continue_ = false;
+    work(now);
+}
+
+void Follower::work(Instant now) {
+    // The entries of so many hosts are looked at in a millisecond.
+    constexpr std::size_t kSweptHosts = 500;
+    if (!backlog_.is_empty()) take_changes(now, backlog_.take_step());
+    // What waits is older than the answers of the reading, or was left out of them.
+    if (backlog_.is_empty() && reading_ && (reading_->members || reading_->last_page)) {
+        Reading& reading = *reading_;
+        // So that the end of a grace does not count as a difference.
+        catalogue_.advance(now);
+        const std::uint64_t index = catalogue_.indexes().all;
+        std::optional<MemberId> next = reading.next_host;
+        if (reading.members) take_some_members(now, reading);
+        if (reading.last_page) next = catalogue_.end_load(now, reading.next_host, kSweptHosts);
+        reading.has_repaired = reading.has_repaired || catalogue_.indexes().all != index;
+        reading.next_host = next.value_or(MemberId());
+        if (!next) end_reading(now, reading.last_page.value_or(EntryPage()));
+    }
+    const bool is_left =
+        !backlog_.is_empty() || (reading_ && (reading_->members || reading_->last_page));
+    if (is_left && !std::exchange(has_asked_to_continue_, true)) outbox_.push(Continue{});
+}
+
+void Follower::take_changes(Instant now, const std::vector<Backlog::Change>& changes) {
+    using Item = control::LogItem;
+    std::vector<EntryChange> entries;
+    for (const Backlog::Change& change : changes) {
+        if (const auto* const state = std::get_if<Item::State>(&change))
+            entries.push_back(change_in(*state));
+    }
+    const ProvenEntries proven = proven_by_manifests(overlay_, catalogue_.host_table(), entries);
+    for (const Backlog::Change& change : changes) {
+        std::visit(
+            Overloaded{[&](const Item::State& state) { take_entry(now, change_in(state), proven); },
+                       [&](const Item::Member& member) { take_member(now, member); }},
+            change);
+    }
 }
 
 void Follower::take_entry(Instant now, const EntryChange& change, const ProvenEntries& proven) {
@@ -131,11 +195,10 @@ void Follower::take_entry(Instant now, const EntryChange& change, const ProvenEn
     catalogue_.take_entry(now, taken);
 }
 
-void Follower::take_member(Instant now, const control::MemberView& member,
-                           control::MemberEvent kind) {
-    if (reading_) reading_->changed_members.insert(member.id);
-    if (kind == control::MemberEvent::forgotten) return catalogue_.forget_member(now, member.id);
-    catalogue_.take_member(now, member);
+void Follower::take_member(Instant now, const control::LogItem::Member& changed) {
+    if (changed.kind == control::MemberEvent::forgotten)
+        return catalogue_.forget_member(now, changed.member.id);
+    catalogue_.take_member(now, changed.member);
 }
 
 // -- Reading --
@@ -164,21 +227,33 @@ Follower::Reading* Follower::reading_of(Instant now, std::uint64_t number, bool 
 }
 
 void Follower::take_members(Instant now, std::uint64_t number,
-                            const Outcome<std::vector<control::MemberView>>& members) {
+                            Outcome<std::vector<control::MemberView>> members) {
     Reading* const reading = reading_of(now, number, members.has_value());
     if (reading == nullptr) return;
-    const std::uint64_t index = catalogue_.indexes().all;
-    std::set<MemberId> known = reading->changed_members;
-    for (const control::MemberView& member : *members) {
-        const bool is_being_reported = reading->is_audit &&
+    reading->members = *std::move(members);
+    work(now);
+}
+
+void Follower::take_some_members(Instant now, Reading& reading) {
+    // An unchanged member costs a third of a changed one.
+    constexpr std::size_t kMembersAtOnce = 3 * Backlog::kStepChanges;
+    std::vector<control::MemberView>& members = reading.members.value();
+    for (std::size_t count = 0; count < kMembersAtOnce && !members.empty(); ++count) {
+        const control::MemberView& member = members.back();
+        const bool is_being_reported = reading.is_audit &&
                                        member.status == control::MemberStatus::dead &&
                                        member.status_age_ms < kDeathReportedMs;
-        if (known.insert(member.id).second && !is_being_reported)
+        reading.found_members.insert(member.id);
+        if (!reading.changed_members.contains(member.id) && !is_being_reported)
             catalogue_.take_member(now, member);
+        members.pop_back();
     }
+    if (!members.empty()) return;
+    reading.members.reset();
+    std::set<MemberId> known = std::exchange(reading.found_members, {});
+    known.merge(reading.changed_members);
     if (!settling_) catalogue_.keep_members(now, known);
-    reading->has_repaired = catalogue_.indexes().all != index;
-    outbox_.push(ReadEntries{number, {}});
+    outbox_.push(ReadEntries{last_reading_, {}});
 }
 
 void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryPage>& page) {
@@ -191,11 +266,11 @@ void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryP
     }
     const ProvenEntries proven = proven_by_manifests(overlay_, catalogue_.host_table(), changes);
     for (const EntryChange& change : changes) take_entry(now, change, proven);
-    if (page->next.empty()) catalogue_.end_load(now);
     reading->has_repaired = reading->has_repaired || catalogue_.indexes().all != index;
     reading->is_audit = reading->is_audit && !page->is_reloading;
-    if (page->next.empty()) return end_reading(now, *page);
-    outbox_.push(ReadEntries{number, page->next});
+    if (!page->next.empty()) return outbox_.push(ReadEntries{number, page->next});
+    reading->last_page.emplace(*page).entries.clear();
+    work(now);
 }
 
 void Follower::end_reading(Instant now, const EntryPage& last) {
@@ -215,6 +290,9 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
     }
     is_complete_ = is_complete_ || (last.is_complete && !last.is_reloading);
     may_be_first_ = last.may_be_first;
+    const bool knows_all = !has_seeds_ || ((is_complete_ || may_be_first_) && !last.may_miss_seeds);
+    if (knows_all && std::exchange(may_miss_services_, false) && is_settled_)
+        outbox_.push(Turned{});
     is_loaded_ = true;
 }
 
@@ -238,7 +316,7 @@ void Follower::follow_completeness(Instant now) {
     const bool is_first = may_be_first_ && !expects_others_;
     // The first member stays complete when others join it.
     if (!has_seeds_ || (is_first && now >= started_at_ + Settling::kWaitMax)) is_complete_ = true;
-    if (!is_complete_ && !reading_)
+    if ((!is_complete_ || may_miss_services_) && !reading_)
         next_reading_ = std::min(next_reading_, now + pause_between_readings(catalogue_));
     const bool was_partial = std::exchange(is_partial_, !is_complete_ && !is_first);
     if (was_partial != is_partial_) outbox_.push(Turned{});
@@ -256,18 +334,20 @@ void Follower::advance(Instant now) {
     }
     follow_completeness(now);
     // A request should wait for a view that is about to be complete, and not be refused.
-    if (settling_ && settling_->is_over(now) && (!is_partial_ || now >= settling_->deadline())) {
+    const bool is_nearly_complete = is_partial_ || !backlog_.is_empty();
+    if (settling_ && settling_->is_over(now) &&
+        (!is_nearly_complete || now >= settling_->deadline())) {
         const bool has_old_members = settling_->has_old_members;
         settling_.reset();
         catalogue_.settle(now);
-        if (!reading_ && is_complete_) next_reading_ = now + kAuditInterval;
+        if (!reading_ && is_complete_ && !may_miss_services_) next_reading_ = now + kAuditInterval;
         // Drops the members that the new overlay has not found again.
         if (has_old_members) read(/*is_audit=*/false);
         is_settled_ = true;
         outbox_.push(Turned{});
     }
     if (now < next_reading_) return;
-    const bool is_audit = !is_due_ && !settling_ && is_complete_;
+    const bool is_audit = !is_due_ && !settling_ && is_complete_ && !may_miss_services_;
     read(is_audit);
     if (!is_audit) return;
     catalogue_.drop_unread_lists();

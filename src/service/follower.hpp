@@ -11,6 +11,7 @@
 #include "base/error.hpp"
 #include "base/outbox.hpp"
 #include "control/log.hpp"
+#include "service/backlog.hpp"
 #include "service/catalogue.hpp"
 #include "service/manifest.hpp"
 #include "service/settling.hpp"
@@ -25,8 +26,9 @@ namespace grapevine::service {
 /// kAuditInterval. A reading replaces what the catalogue held, so no mistake lasts. An audit that
 /// finds a difference shows a bug, and is counted.
 ///
-/// Signatures are checked here, at most once a value, and in small pages, so that ten thousand do
-/// not hold up the API. A machine (protocol/machine.hpp), without randomness.
+/// Signatures are checked here, at most once a value. All its work is done in short steps, so that
+/// it does not hold up the API, however many hosts there are. A machine (protocol/machine.hpp),
+/// without randomness.
 class Follower {
 public:
     static constexpr Duration kAuditInterval = std::chrono::minutes(1);
@@ -48,15 +50,17 @@ public:
     struct Erase {
         EntryWrites entries;
     };
-    /// `is_settled`, `is_partial` or `obstacle` has changed.
+    /// `is_settled`, `is_partial`, `may_miss_services` or `obstacle` has changed.
     struct Turned {};
     /// Say hello there. Once in each audit, so that a partition heals although its sides have
     /// retired each other.
     struct Contact {
         Endpoint address;
     };
+    /// Work is left. Call `go_on` in a later turn of the thread.
+    struct Continue {};
     using Action =
-        std::variant<ReadMembers, ReadEntries, Erase, Turned, Contact, control::Eviction>;
+        std::variant<ReadMembers, ReadEntries, Erase, Turned, Contact, Continue, control::Eviction>;
 
     /// `catalogue` outlives it.
     Follower(std::string overlay, Catalogue& catalogue)
@@ -74,8 +78,9 @@ public:
     /// Some of what the overlay reported was lost.
     void read_again();
     void take_members(Instant now, std::uint64_t number,
-                      const Outcome<std::vector<control::MemberView>>& members);
+                      Outcome<std::vector<control::MemberView>> members);
     void take_page(Instant now, std::uint64_t number, const Outcome<EntryPage>& page);
+    void go_on(Instant now);
 
     /// Call it after the other inputs, and at the deadline.
     void advance(Instant now);
@@ -85,12 +90,15 @@ public:
     /// See control::ServiceLookup.
     [[nodiscard]] bool is_settled() const { return is_settled_; }
     [[nodiscard]] bool is_partial() const { return is_partial_; }
+    /// A host that is among its own seeds and hears no other seed is either the first host, or has
+    /// lost its state and its gossip. It is not partial, but other hosts may have any service.
+    [[nodiscard]] bool may_miss_services() const { return may_miss_services_; }
     [[nodiscard]] const std::optional<Refusal>& obstacle() const { return obstacle_; }
     /// The catalogue has had all entries since the overlay last started.
     [[nodiscard]] bool is_loaded() const { return is_loaded_; }
     /// No reading and no settling is under way or due before the next audit.
     [[nodiscard]] bool is_current() const {
-        return is_loaded_ && !reading_ && !settling_ && !is_due_;
+        return is_loaded_ && !reading_ && !settling_ && !is_due_ && backlog_.is_empty();
     }
     [[nodiscard]] bool is_evicted(MemberId host) const {
         return evicted_ && evicted_->contains(host);
@@ -108,14 +116,27 @@ private:
         /// What was reported since it began, and may be newer than its answers.
         std::set<std::string> changed_keys{};
         std::set<MemberId> changed_members{};
+        std::optional<std::vector<control::MemberView>> members{};  ///< Those still to be taken.
+        std::set<MemberId> found_members{};
+        /// Without its entries. While it is set, what was not found is removed, from this host on.
+        std::optional<EntryPage> last_page{};
+        MemberId next_host{};
     };
 
     void read(bool is_audit);
     /// Null if the answer belongs to an earlier reading. A refusal ends the reading.
     Reading* reading_of(Instant now, std::uint64_t number, bool is_answered);
-    void note(Instant now, const control::LogItem::What& news, const ProvenEntries& proven);
+    void note(Instant now, const control::LogItem::What& news);
+    void note_entry(Instant now, control::LogItem::State changed);
+    void note_member(Instant now, control::LogItem::Member changed);
+    /// If the backlog is full, a reading takes its place.
+    void defer(MemberId host, Backlog::Change change);
+    /// One step: of the backlog, or else of the reading.
+    void work(Instant now);
+    void take_changes(Instant now, const std::vector<Backlog::Change>& changes);
+    void take_some_members(Instant now, Reading& reading);
     void take_entry(Instant now, const EntryChange& change, const ProvenEntries& proven);
-    void take_member(Instant now, const control::MemberView& member, control::MemberEvent kind);
+    void take_member(Instant now, const control::LogItem::Member& changed);
     void end_reading(Instant now, const EntryPage& last);
     void follow_completeness(Instant now);
     void follow_admission(Instant now, const EntryPage& last);
@@ -128,12 +149,15 @@ private:
     bool is_partial_ = true;
     bool is_complete_ = false;  ///< For good.
     bool may_be_first_ = false;
+    bool may_miss_services_ = true;  ///< Once it is false, it stays so.
     bool expects_others_ = false;
     bool has_seeds_ = false;
     Instant started_at_{};
     std::optional<Refusal> obstacle_;
     std::optional<Settling> settling_;
     std::optional<Reading> reading_;
+    Backlog backlog_;
+    bool has_asked_to_continue_ = false;
     std::uint64_t last_reading_ = 0;
     Instant next_reading_ = kNever;
     bool is_due_ = false;  ///< The next reading is no audit: a difference is expected.

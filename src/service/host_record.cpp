@@ -41,7 +41,7 @@ Presence HostRecord::presence() const {
             return statuses.status_of(each.second.number) != Status::maintenance &&
                    (!note || note->kind != NoteKind::stopped);
         });
-        const bool is_needed = serves || (statuses.reads && !statuses.reads->empty());
+        const bool is_needed = serves || statuses.has_readers();
         const bool is_missed =
             is_needed && !visible.is_up && !troubles.drain && !visible.description.name.empty();
         return is_missed ? Presence::stopped : unmissed;
@@ -65,15 +65,18 @@ control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status
     return may_serve ? silent_daemon : none;
 }
 
+bool HostRecord::may_be_restarting() const {
+    // A farewell can overtake the entry that explains it. Releases without notes write none when
+    // they leave for good.
+    const bool is_unexplained =
+        has_restarted || (status == control::MemberStatus::left && statuses.has_notes);
+    return statuses.is_restarting || (is_unexplained && !statuses.has_left);
+}
+
 Instant HostRecord::grace_until() const {
     if (has_lost_grace || is_off()) return Instant::min();
     if (is_seen_going) {
-        // A farewell can overtake the entry that explains it. Releases without notes write none
-        // when they leave for good.
-        const bool may_restart =
-            has_restarted || (status == control::MemberStatus::left && statuses.has_notes);
-        if (statuses.is_restarting || (may_restart && !statuses.has_left))
-            return since + kRestartGrace;
+        if (may_be_restarting()) return since + kRestartGrace;
         return is_refused ? since + kRefusedGrace : Instant::min();
     }
     const bool is_announced = statuses.is_restarting && !GV_MUTANT(grace_for_witnesses);

@@ -23,7 +23,23 @@ struct HeldEntry {
     Bytes content;  ///< Decoded when somebody reads it.
     std::uint64_t digest = 0;
     Instant written{};
-    bool is_loaded = true;  ///< Was in the load that runs.
+    std::uint32_t load = 0;  ///< The number of the last load that has had it.
+};
+
+/// How an instance stands in the counts of its service.
+struct Counted {
+    bool is_listed = false;
+    bool is_available = false;
+    bool is_on_listed_host = false;  ///< See control::ServiceHost::is_listed.
+    friend bool operator==(const Counted&, const Counted&) = default;
+};
+
+/// What a host says of an external instance, and how much that counts.
+struct Vote {
+    Status status = Status::starting;
+    bool is_up = false;
+    bool is_alive = false;
+    friend bool operator==(const Vote&, const Vote&) = default;
 };
 
 struct InstanceRecord {
@@ -39,6 +55,8 @@ struct InstanceRecord {
     Standing standing;
     control::Fallback fallback = control::Fallback::none;
     bool is_unconfirmed = false;
+    Counted counted{};
+    Vote vote{};  ///< When its checkers were last merged.
     /// A reader whose list is older than these has never had it, or a predecessor at its address.
     std::uint64_t first_index = 0;
     Instant first_at = Instant::min();
@@ -64,10 +82,17 @@ struct VisibleHost {
 /// All that is known of one host.
 struct HostRecord {
     [[nodiscard]] bool is_present() const { return status && control::is_present(*status); }
+    /// Of a host that is not present: its daemon has stopped in order, and not for good.
+    [[nodiscard]] bool may_be_restarting() const;
     /// Until when its instances stay although its daemon is gone.
     [[nodiscard]] Instant grace_until() const;
     [[nodiscard]] Presence presence() const;
     [[nodiscard]] bool hides_instances() const { return visible.is_retired; }
+    /// See control::ServiceHost.
+    [[nodiscard]] bool is_listed() const {
+        return visible.is_known() &&
+               (visible.is_up || has_reserve || status == control::MemberStatus::dead);
+    }
     /// Its address may belong to another machine, until its daemon returns.
     [[nodiscard]] bool is_off() const {
         return !is_present() && (was_found_off || statuses.is_shutting_down);
@@ -101,6 +126,8 @@ struct HostRecord {
     /// or has not been looked for yet.
     Instant silent_since = kNever;
     bool is_seen_going = false;
+    /// The daemon before this one had it as a member, so it may have gone only a moment ago.
+    bool was_present_at_stop = false;
     bool is_refused = false;
     /// Its statuses say that its restart is over, but the member has not returned here yet.
     bool has_restarted = false;

@@ -19,6 +19,11 @@ void HostTable::set_visible(MemberId id, VisibleHost visible) {
         host_names_.add(id, host.visible.description.name, host.visible.is_up);
 }
 
+void HostTable::follow_reads(MemberId id, const HostRecord& host) {
+    const auto& reads = host.statuses.reads;
+    reading_.set(id, host.is_present() && reads ? *reads : std::vector<std::uint32_t>());
+}
+
 void HostTable::erase(HostRecords::iterator host) {
     set_visible(host->first, {});
     hosts_.erase(host);
@@ -53,12 +58,16 @@ std::optional<control::ServiceHost> HostTable::host(MemberId id) const {
     return shown;
 }
 
-std::vector<control::ServiceHost> HostTable::hosts() const {
-    std::vector<control::ServiceHost> all;
-    for (const auto& [id, unused] : hosts_) {
-        if (auto found = host(id)) all.push_back(*std::move(found));
+void HostTable::visit_hosts(const std::function<void(const control::HostBrief&)>& visit) const {
+    for (const auto& [id, host] : hosts_) {
+        visit({.id = id,
+               .is_known = host.visible.is_known(),
+               .is_up = host.visible.is_up,
+               .is_listed = host.is_listed(),
+               .is_older = host.reported && !host.statuses.reads,
+               .addresses = host.visible.description.addresses,
+               .labels = host.visible.description.labels});
     }
-    return all;
 }
 
 std::optional<control::ServiceHost> HostTable::host_named(std::string_view name) const {
@@ -94,13 +103,14 @@ bool HostTable::has_company() const {
     });
 }
 
-std::set<MemberId> HostTable::hosts_there_since(Instant time) const {
+std::set<MemberId> HostTable::hosts_there_since(Instant time, std::size_t count_max) const {
     std::set<MemberId> found;
     for (const auto& [id, host] : hosts_) {
         const bool has_ended =
             host.is_gone_for_good() || host.statuses.is_restarting || host.is_refused;
         if (id != self_ && (host.is_present() || (host.since >= time && !has_ended)))
             found.insert(id);
+        if (found.size() == count_max) break;
     }
     return found;
 }
@@ -127,6 +137,13 @@ const HostRecord* HostTable::heir_of(const HostRecord& gone, const VisibleHost& 
             return &other;
     }
     return nullptr;
+}
+
+Instant HostTable::hand_over_until(const HostRecord& gone, const VisibleHost& visible) const {
+    const HostRecord* const heir = heir_of(gone, visible);
+    if (heir == nullptr || heir->visible.description.name != visible.description.name)
+        return Instant::min();
+    return heir->known_since + kHandOverGrace;
 }
 
 bool HostTable::is_excused(MemberId host, const std::string& id) const {
@@ -213,20 +230,6 @@ std::vector<HostTable::Reading> HostTable::hosts_reading(const std::string& name
     return found;
 }
 
-HostTable::Turn HostTable::turn_among_readers(const std::string& name) const {
-    const std::array marks{read_mark(name), read_mark("*")};
-    Turn turn;
-    for (const auto& [id, host] : hosts_) {
-        const auto& reads = host.statuses.reads;
-        if (id == self_ || !host.is_present() || !reads ||
-            std::ranges::find_first_of(*reads, marks) == reads->end())
-            continue;
-        ++turn.count;
-        turn.place += id < self_ ? 1 : 0;
-    }
-    return turn;
-}
-
 bool HostTable::are_all_instances(MemberId host, const std::string& name,
                                   const std::function<bool(const InstanceRecord&)>& holds) const {
     const auto found = hosts_.find(host);
@@ -254,8 +257,8 @@ std::vector<Endpoint> HostTable::addresses_of_lapsed() const {
 bool HostTable::has_unknown_hosts() const {
     return std::ranges::any_of(hosts_, [](const auto& entry) {
         const HostRecord& host = entry.second;
-        const bool has_readers = host.statuses.reads && !host.statuses.reads->empty();
-        return !host.status && !host.visible.is_retired && (has_readers || !host.instances.empty());
+        return !host.status && !host.visible.is_retired &&
+               (host.statuses.has_readers() || !host.instances.empty());
     });
 }
 

@@ -3,9 +3,11 @@
 #include <set>
 #include <vector>
 
+#include "control/services_lookup.hpp"
 #include "service/host_facts.hpp"
 #include "service/host_names.hpp"
 #include "service/host_record.hpp"
+#include "service/reading_hosts.hpp"
 
 namespace grapevine::service {
 
@@ -34,11 +36,13 @@ public:
     [[nodiscard]] const HostRecords& records() const { return hosts_; }
     [[nodiscard]] const HostNames& names() const { return host_names_; }
     void set_visible(MemberId id, VisibleHost visible);
+    /// After each change of its statuses or its presence.
+    void follow_reads(MemberId id, const HostRecord& host);
     void erase(HostRecords::iterator host);
     void check_invariants() const;
 
     [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
-    [[nodiscard]] std::vector<control::ServiceHost> hosts() const;
+    void visit_hosts(const std::function<void(const control::HostBrief&)>& visit) const;
     [[nodiscard]] std::optional<control::ServiceHost> host_named(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const control::ServiceHost> shown(MemberId id,
                                                                     const HostRecord& host) const;
@@ -48,13 +52,16 @@ public:
     /// Another host is alive, and not suspected.
     [[nodiscard]] bool has_company() const;
     /// The other hosts that were there at this time, and have not been heard to end since.
-    [[nodiscard]] std::set<MemberId> hosts_there_since(Instant time) const;
+    [[nodiscard]] std::set<MemberId> hosts_there_since(Instant time, std::size_t count_max) const;
     /// It is gone, and a living host of its name cannot have lived beside it: that one has its
     /// addresses, or appeared after it fell silent. False if this daemon does not know.
     [[nodiscard]] bool is_replaced(const HostRecord& gone) const;
     /// A living member that has taken the address of this host, which is not there. Or null.
     [[nodiscard]] const HostRecord* heir_of(const HostRecord& gone,
                                             const VisibleHost& visible) const;
+    /// Until when its instances stand in for those of an heir that is the same host with a new
+    /// state folder. The earliest instant if there is no such heir.
+    [[nodiscard]] Instant hand_over_until(const HostRecord& gone, const VisibleHost& visible) const;
     /// The hosts that have one of these IP addresses, with any port.
     [[nodiscard]] std::set<MemberId> hosts_at(const std::vector<Endpoint>& addresses) const;
     /// Its host says that it has ended on purpose, or has not opened its port yet.
@@ -63,12 +70,11 @@ public:
     [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
     /// The hosts that may have readers of this service, also those whose daemon is silent.
     [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
-    struct Turn {
-        std::int64_t place = 0;  ///< Of this host, from 0.
-        std::int64_t count = 1;
-    };
+    using Turn = ReadingHosts::Turn;
     /// Among the living hosts that read this service, and this one.
-    [[nodiscard]] Turn turn_among_readers(const std::string& name) const;
+    [[nodiscard]] Turn turn_among_readers(const std::string& name) const {
+        return reading_.turn_of(self_, name);
+    }
     /// Whether the host has instances of this service, and `holds` is true for all of them.
     [[nodiscard]] bool are_all_instances(
         MemberId host, const std::string& name,
@@ -96,6 +102,7 @@ private:
     MemberId self_ = kNobody;
     HostRecords hosts_;
     HostNames host_names_;
+    ReadingHosts reading_;
     std::set<std::pair<decltype(Endpoint::ip), MemberId>> by_ip_;
 };
 

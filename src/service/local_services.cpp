@@ -92,6 +92,7 @@ void LocalServices::add(Instant now, Registration registration,
     instance.registration = std::move(registration);
     instance.ids = program_ids_of(instance.registration);
     const control::ServiceSpec& spec = instance.registration.spec;
+    if (names_had_.size() < kServicesMax) names_had_.insert(spec.name);
     if (const auto drain = drains_.find(id); drain != drains_.end())
         drain->second.service = spec.name;
     // `room_for` or `ServiceStore::load` has refused what cannot be encoded.

@@ -148,6 +148,8 @@ public:
     [[nodiscard]] Outcome<control::OwnService> view_of(Instant now, const std::string& id) const;
     [[nodiscard]] std::vector<control::OwnService> list(Instant now) const;
     [[nodiscard]] std::size_t size() const { return instances_.size(); }
+    /// It is one of the first kServicesMax services that were registered since the start.
+    [[nodiscard]] bool has_had(const std::string& name) const { return names_had_.contains(name); }
     [[nodiscard]] const std::optional<Drain>& host_drain() const { return host_drain_; }
     [[nodiscard]] const Health& health() const { return health_; }
     /// What host `self` must publish about each instance.
@@ -238,6 +240,7 @@ private:
     std::map<std::string, Drain> drains_;
     std::optional<Drain> host_drain_;
     std::uint32_t next_number_ = 1;
+    std::set<std::string> names_had_;
     HolderId last_holder_ = 0;
     std::uint64_t version_ = 1;
     bool is_frozen_ = false;

@@ -47,6 +47,14 @@ Duration NoteWriter::random_wait(Duration max) {
         static_cast<Duration::rep>(random_.below(static_cast<std::uint64_t>(max.count()))));
 }
 
+Duration NoteWriter::rare_wait() {
+    // Each second earlier has a sixth of the hosts, so of 8,000 hosts one does not wait at all.
+    constexpr std::uint64_t kGrowth = 6;
+    std::chrono::seconds wait = kRareWait;
+    while (wait.count() > 0 && random_.below(kGrowth) == 0) --wait;
+    return wait;
+}
+
 // -- Instances --
 
 void NoteWriter::look_at_instances(Instant now) {
@@ -107,7 +115,7 @@ void NoteWriter::look_at_instances(Instant now) {
 // -- Conditions --
 
 void NoteWriter::set_conditions(Instant now, const std::vector<control::Condition>& present,
-                                std::size_t hosts) {
+                                std::size_t hosts, const std::set<std::string>& common) {
     const auto size = static_cast<std::int64_t>(std::max<std::size_t>(hosts, 1));
     pause_ = std::max(kPauseMin, kPausePerHost * size);
     spread_ = kSpreadPerHost * size;
@@ -138,6 +146,20 @@ void NoteWriter::set_conditions(Instant now, const std::vector<control::Conditio
     } else if (conditions_due_ == kNever) {
         conditions_due_ = std::max(now, paid_until_) + random_wait(spread_);
     }
+    const auto begins_rarely = [&](const control::Condition& each) {
+        return is_due(each) && !common.contains(each.name);
+    };
+    const auto ends_rarely = [&](const control::Condition& each) {
+        return find_like(wanted, each) == nullptr && !common.contains(each.name);
+    };
+    const bool is_rare = std::ranges::any_of(wanted, begins_rarely) ||
+                         std::ranges::any_of(bulletin_.conditions, ends_rarely);
+    if (!is_rare || spread_ <= kRareWait) {
+        rare_due_ = kNever;
+    } else if (rare_due_ == kNever) {
+        rare_due_ = std::max(now, paid_until_) + rare_wait();
+    }
+    if (now >= rare_due_) conditions_due_ = now;
 }
 
 std::vector<control::Condition> NoteWriter::conditions() const {
@@ -165,7 +187,7 @@ void NoteWriter::publish_conditions(Instant now) {
     bulletin_.conditions = publishable();
     for (auto& [key, age] : ages_) postpone_refresh(now, age);
     paid_until_ = std::max(paid_until_, now - (kBurst - 1) * pause_) + pause_;
-    conditions_due_ = kNever;
+    conditions_due_ = rare_due_ = kNever;
     ++version_;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +23,9 @@ namespace grapevine::service {
 /// - A condition that begins or ends waits for a random time of up to kSpreadPerHost for each
 ///   member. After kBurst such changes, there is one in each *pause*: kPausePerHost for each
 ///   member, and at least kPauseMin.
+/// - One that few hosts have waits for kRareWait at most. Some hosts wait less, the fewer the
+///   shorter (Nonnenmacher and Biersack 1999, Scalable feedback for large groups). So if all hosts
+///   get it together, most of them see that it is common before they would publish it.
 /// - Testimony waits likewise, for at most kTestimonySpreadMax. Meanwhile most hosts see that of
 ///   another one, and withdraw theirs.
 /// - A text that changes is published again when the trouble has become twice as old, but after a
@@ -37,6 +41,8 @@ public:
     /// Less than the calm that ends an alert, so that a witness can take the place of another.
     static constexpr Duration kTestimonySpreadMax = std::chrono::seconds(6);
     static constexpr int kBurst = 10;
+    static constexpr std::chrono::seconds kRareWait{5};
+    static constexpr std::size_t kCommonHosts = 10;
     static constexpr Duration kRefreshMax = std::chrono::hours(1);
     /// After a start, the daemon and its renderers find their conditions again within this time.
     static constexpr Duration kRediscovery = std::chrono::seconds(15);
@@ -47,9 +53,10 @@ public:
 
     /// What the map had of this host when the overlay was first read. Later calls do nothing.
     void adopt(Instant now, const Entries& published);
-    /// All that hold now, the most important first. `hosts`: the size of the overlay.
+    /// All that hold now, the most important first. `hosts`: the size of the overlay. `common`:
+    /// the names of the conditions that kCommonHosts hosts have published.
     void set_conditions(Instant now, const std::vector<control::Condition>& present,
-                        std::size_t hosts);
+                        std::size_t hosts, const std::set<std::string>& common = {});
     /// At most kDismissalsMax are kept: the first ones make room.
     void set_dismissals(std::vector<Dismissal> dismissals);
     /// The first kTestimoniesMax are published.
@@ -89,6 +96,7 @@ private:
     }
     void postpone_refresh(Instant now, Age& age) const;
     [[nodiscard]] Duration random_wait(Duration max);
+    [[nodiscard]] Duration rare_wait();
     void look_at_instances(Instant now);
     [[nodiscard]] std::vector<control::Condition> publishable() const;
     void publish_conditions(Instant now);
@@ -108,6 +116,7 @@ private:
     std::vector<control::Condition> present_;
     std::map<ConditionKey, Age> ages_;
     Instant conditions_due_ = kNever;
+    Instant rare_due_ = kNever;  ///< In its place, if a condition changes that is not common.
     /// Each publication of conditions moves it by a pause, and none may come before it.
     Instant paid_until_ = Instant::min();
     std::vector<Testimony> testimonies_;

@@ -1,7 +1,9 @@
 #include "service/note_writer.hpp"
 
+#include <deque>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <numeric>
 
 namespace grapevine::service::note_writer_test {
 namespace {
@@ -235,29 +237,47 @@ TEST_F(NoteWriterTest, many_conditions_of_one_name_do_not_hide_another) {
     EXPECT_EQ(bulletin().conditions.back().name, "map_full");
 }
 
+/// `affected` of `size` hosts get one condition at once. Returns how many have published it in each
+/// second. Each sees the publications of the others a second later.
+std::vector<std::size_t> publications_of(const NoteWriterTest& test, std::size_t affected,
+                                         std::size_t size) {
+    std::deque<NoteWriter> writers;
+    for (std::size_t host = 0; host < affected; ++host) {
+        writers.emplace_back(test.local, test.time, host).adopt({}, {});
+        writers.back().advance({});
+    }
+    std::vector<std::size_t> publications(240);
+    std::size_t published = 0;
+    for (std::size_t second = 0; second < publications.size(); ++second) {
+        const Instant now{std::chrono::seconds(second)};
+        std::set<std::string> common;
+        if (published >= NoteWriter::kCommonHosts) common.insert(condition("").name);
+        for (NoteWriter& writer : writers) {
+            const std::uint64_t before = writer.version();
+            writer.set_conditions(now, {condition(std::to_string(second))}, size, common);
+            writer.advance(now);
+            publications[second] += writer.version() == before ? 0 : 1;
+        }
+        published += publications[second];
+    }
+    return publications;
+}
+
 // Every publication reaches every host, so the sum of all hosts is what each one receives.
 TEST_F(NoteWriterTest, a_thousand_hosts_that_get_a_condition_at_once_do_not_flood_the_overlay) {
-    constexpr std::size_t kHosts = 1000;
-    constexpr std::size_t kSeconds = 240;
-    std::vector<std::size_t> publications(kSeconds);
-    std::size_t bytes = 0;
-    for (std::size_t host = 0; host < kHosts; ++host) {
-        writer = std::make_unique<NoteWriter>(local, time, host);
-        writer->adopt({}, {});
-        writer->advance({});
-        for (std::size_t second = 0; second < kSeconds; ++second) {
-            const Instant now{std::chrono::seconds(second)};
-            const std::uint64_t before = writer->version();
-            writer->set_conditions(now, {condition(std::to_string(second))}, kHosts);
-            writer->advance(now);
-            if (writer->version() == before) continue;
-            ++publications[second];
-            bytes += entries().begin()->second.size();
-        }
-        ASSERT_EQ(bulletin().conditions.size(), 1U);
-    }
+    const std::vector<std::size_t> publications = publications_of(*this, 1000, 1000);
     EXPECT_LE(std::ranges::max(publications), 80U);
-    EXPECT_LE(bytes / kSeconds, 1000U);
+    conditions = {condition("239")};
+    pass(1s);
+    const std::size_t count = std::reduce(publications.begin(), publications.end());
+    EXPECT_GE(std::reduce(publications.begin(), publications.begin() + 21), 1000U);
+    EXPECT_LE(count * entries().begin()->second.size() / publications.size(), 1000U);
+}
+
+TEST_F(NoteWriterTest, a_condition_of_few_hosts_is_published_within_seconds_in_a_large_overlay) {
+    const std::vector<std::size_t> publications = publications_of(*this, 9, 5000);
+    const auto end = publications.begin() + NoteWriter::kRareWait.count() + 1;
+    EXPECT_EQ(std::reduce(publications.begin(), end), 9U);
 }
 
 TEST(Notes, what_is_cut_short_is_refused_and_later_fields_are_ignored) {

@@ -87,6 +87,7 @@ struct PublishedStatuses {
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);
+    [[nodiscard]] bool has_readers() const { return reads && !reads->empty(); }
     [[nodiscard]] Status status_of(std::uint32_t number) const;
     /// Empty if they all pass.
     [[nodiscard]] std::vector<Status> checks_of(std::uint32_t number) const;
@@ -170,6 +171,8 @@ struct EntryPage {
     bool is_complete = false;
     /// The overlay has no seeds, or this host is one of them and no other member has answered.
     bool may_be_first = true;
+    /// The map is not complete, and a daemon may run at another of its seeds.
+    bool may_miss_seeds = false;
     /// It has met other members for the first time, so entries can be theirs and not of its disk.
     bool is_newcomer = false;
     OwnRole own_role{};  ///< This and the next are on the last page only.

@@ -184,6 +184,7 @@ void ReaderBook::note(Instant now, const control::PassingReader& reader) {
     }
     Passing& passing = found->second;
     passing.read_at = now;
+    passing.unanswered_until = now + (reader.index == 0 ? reader.waits : Duration());
     passing.index = std::max(passing.index, reader.index);
     passing.until = std::max(passing.until, now + reader.waits + kPassingLife);
 }
@@ -318,6 +319,10 @@ ReaderBook::Progress ReaderBook::progress_of(const Open& open, Number number,
     return list == attached.lists.end() ? Progress() : list->second;
 }
 
+Instant ReaderBook::assumed_at(const Open& open, const Passing& query) {
+    return query.unanswered_until + open.delay;
+}
+
 std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) const {
     const std::string& name = open.inquiry.name;
     const bool is_listing = open.inquiry.purpose == control::ReaderQuestion::Purpose::list;
@@ -325,7 +330,7 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
     if (!is_listing && awaits_readers(now, name))
         all.push_back({ReaderKind::daemon, "", ReaderState::behind, "it has just started"});
     const auto add = [&](ReaderKind kind, const std::string& who, const Progress& progress,
-                         const control::AttachedReader* connected) {
+                         const control::AttachedReader* connected, const Passing* passing) {
         const bool is_connected = connected != nullptr;
         ReaderView& view = all.emplace_back(ReaderView{kind, who});
         const bool is_missing = kind == ReaderKind::renderer && !is_connected;
@@ -343,6 +348,9 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
         } else if (is_connected && can_confirm(kind)) {
             view.reason = kind == ReaderKind::renderer ? "it has not reloaded; see its log"
                                                        : "it does not read its connection";
+        } else if (passing != nullptr && kind == ReaderKind::query &&
+                   now < assumed_at(open, *passing)) {
+            view.reason = "its answer is being made, or it has not asked again";
         } else {
             if (now >= open.assumed_at) view.state = ReaderState::assumed;
             view.reason = can_confirm(kind) ? "it is not connected" : "it cannot confirm";
@@ -351,13 +359,13 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
     for (const auto& [number, attached] : attached_) {
         if (!is_reading(attached.reader, name)) continue;
         add(attached.reader.kind, attached.reader.who, progress_of(open, number, attached),
-            &attached.reader);
+            &attached.reader, nullptr);
     }
     for (const auto& [key, passing] : passing_) {
         const auto& [read, kind, who] = key;
         if (read != name && read != "*") continue;
         if (kind != ReaderKind::renderer || may_have_had(passing.index, open.inquiry))
-            add(kind, who, {passing.index}, nullptr);
+            add(kind, who, {passing.index}, nullptr, &passing);
     }
     for (const auto& [key, absent] : absent_) {
         const auto& [read, kind, who] = key;
@@ -397,6 +405,11 @@ void ReaderBook::advance(Instant now) {
         deadline_ = std::min(deadline_, open->until);
         for (const Instant at : {open->assumed_at, returned_at_}) {
             if (at > now) deadline_ = std::min(deadline_, at);
+        }
+        for (const auto& [key, passing] : passing_) {
+            const Instant at = assumed_at(*open, passing);
+            if (std::get<ReaderKind>(key) == ReaderKind::query && at > now)
+                deadline_ = std::min(deadline_, at);
         }
         ++open;
     }

@@ -112,6 +112,8 @@ private:
         std::uint64_t index = 0;
         Instant until{};
         Instant read_at{};
+        /// Its last request lacks the present list, and may stay open so long.
+        Instant unanswered_until{};
     };
     using Key = std::tuple<std::string, control::ReaderKind, std::string>;  ///< Name, kind and who.
     struct Absent {
@@ -145,6 +147,8 @@ private:
                                               const Attached& attached);
     void note_overdue(Instant now, const Open& open,
                       const std::vector<control::ReaderView>& readers);
+    /// A query that has got an older list has the delay of readers to ask again.
+    [[nodiscard]] static Instant assumed_at(const Open& open, const Passing& query);
     [[nodiscard]] std::vector<control::ReaderView> readers_of(Instant now, const Open& open) const;
 
     const Catalogue& catalogue_;

@@ -218,6 +218,23 @@ TEST_F(ReaderBookTest, a_waiting_query_confirms_by_its_answer_and_a_poller_canno
     EXPECT_EQ(run_until_answered(), 2s);
 }
 
+TEST_F(ReaderBookTest, a_query_whose_answer_is_being_made_is_awaited_beyond_the_delay) {
+    const std::uint64_t old_index = catalogue.index_of("web");
+    book.note(now, {ReaderKind::query, "app", "*", 0, 5min});
+    publish(kOther, Status::maintenance);
+    inquire();
+    now += 10s;
+    step();
+    ASSERT_FALSE(answer);
+    book.note(now, {ReaderKind::query, "app", "*", old_index});
+    EXPECT_EQ(run_until_answered(), 2s) << "it has the delay to ask again";
+    EXPECT_EQ(worst(), ReaderState::assumed);
+    book.note(now, {ReaderKind::query, "app", "*", 0, 5min});
+    inquire();
+    EXPECT_EQ(run_until_answered(), 30s);
+    EXPECT_EQ(worst(), ReaderState::behind);
+}
+
 TEST_F(ReaderBookTest, a_renderer_that_has_ended_stays_a_reader_until_it_returns) {
     const control::AttachedReader nginx{ReaderKind::renderer, "nginx", {"web"}};
     book.detach(now, book.attach(now, nginx));
@@ -401,6 +418,33 @@ TEST_F(SurveyTest, a_dead_host_counts_for_five_minutes_and_only_for_instances_th
     EXPECT_TRUE(is_confirmed("new"));
     EXPECT_FALSE(is_confirmed("web"));
     EXPECT_TRUE(is_confirmed("web"));
+}
+
+TEST_F(SurveyTest, a_reader_that_fell_silent_while_this_daemon_was_away_counts_for_five_minutes) {
+    const MemberId caller{4};
+    set_member(caller, control::MemberStatus::alive);
+    (void)catalogue.take_unsaved();
+    const Bytes reads = encode(PublishedStatuses{.reads = std::vector{read_mark("web")}}).value();
+    take({caller, EntryKind::statuses}, reads);
+    const auto stored = catalogue.take_unsaved().at(caller);
+    Catalogue next(WallTime{2'000'000}, {{caller, stored.value_or(StoredHost())}});
+    next.set_self(kSelf);
+    for (const MemberId id : {kSelf, kOther}) {
+        next.take_member({}, {id, fmt::format("m{}", id.value()), control::MemberStatus::alive});
+        next.take_entry({}, {{id, EntryKind::statuses},
+                             encode(PublishedStatuses{.reads = {std::vector{0U}}}).value()});
+    }
+    next.take_entry({}, {{caller, EntryKind::statuses}, reads});
+    next.settle({});
+    const auto is_confirmed_at = [&](Instant end) {
+        Survey once(end - 1s, next, kSelf, {"web", Purpose::drain, 1s}, 2s);
+        once.advance(end - 1s);
+        once.answered(end - 1s, kSelf, {});
+        once.advance(end);
+        return once.result().value_or(control::ReadersView()).is_confirmed();
+    };
+    EXPECT_FALSE(is_confirmed_at(Instant(Catalogue::kReaderLife - 1s)));
+    EXPECT_TRUE(is_confirmed_at(Instant(Catalogue::kReaderLife)));
 }
 
 TEST_F(SurveyTest, a_drain_gives_the_readers_of_a_daemon_that_lost_its_state_time_to_return) {

@@ -134,10 +134,10 @@ void Registry::advance(Moment moment) {
         const Entries published = catalogue_.host_table().own_entries();
         notes_.adopt(moment.now, published);
         for (const auto& [name, content] : published) loaded_.insert(name.id);
-        // A server may have ended while the daemon was away. Only now is its address known.
-        for (const control::OwnService& own : local_.list(moment.now)) {
-            if (is_available(own.status)) local_.run_checks(moment, own.spec.id);
-        }
+        // A server may have ended or recovered while the daemon was away, or since a backup of the
+        // state folder. Only now is its address known.
+        for (const control::OwnService& own : local_.list(moment.now))
+            local_.run_checks(moment, own.spec.id);
     }
     notes_.advance(moment.now);
     find_unregistered(moment.now);
@@ -229,9 +229,12 @@ void Registry::feed_publisher() {
 }
 
 void Registry::save_hosts(Moment moment) {
-    save_at_ = kNever;
-    for (const auto& [id, host] : catalogue_.take_unsaved())
+    // So many take a millisecond. Others follow after a pause in which the thread serves requests.
+    constexpr std::size_t kHostsAtOnce = 200;
+    constexpr Duration kPause = std::chrono::milliseconds(20);
+    for (const auto& [id, host] : catalogue_.take_unsaved(is_restarting_ ? SIZE_MAX : kHostsAtOnce))
         store_.save(moment, id, host, to_remember_);
+    save_at_ = catalogue_.has_unsaved() ? moment.now + kPause : kNever;
 }
 
 Instant Registry::deadline() const {

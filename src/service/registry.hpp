@@ -48,7 +48,7 @@ public:
                      Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
                      Catalogue::Removed, Catalogue::Woken, Selector::WatchPaths, Selector::Shift,
                      Probes::Ask, AddressFinder::Try, Catalogue::Retired, Follower::Contact,
-                     control::Eviction, Remember>;
+                     Follower::Continue, control::Eviction, Remember>;
 
     Registry(Moment moment, std::string overlay, const ServiceStore& store,
              const StoredServices& stored, std::uint64_t seed);
@@ -95,6 +95,7 @@ public:
     [[nodiscard]] const Follower& follower() const { return follower_; }
     [[nodiscard]] const Publisher& publisher() const { return publisher_; }
     [[nodiscard]] const Selector& selector() const { return selector_; }
+    [[nodiscard]] const OverlayTime& time() const { return time_; }
     [[nodiscard]] const Catalogue& catalogue() const { return catalogue_; }
     [[nodiscard]] MemberId self() const { return self_; }
     /// Whether the map has had the instances of this host as they were at this version of

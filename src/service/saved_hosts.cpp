@@ -16,13 +16,16 @@ const Standing* SavedHosts::standing_of(MemberId host, std::uint32_t number) con
     return found == standings_.end() ? nullptr : &found->second;
 }
 
-std::map<MemberId, std::optional<StoredHost>> SavedHosts::take_unsaved(const HostRecords& hosts) {
+std::map<MemberId, std::optional<StoredHost>> SavedHosts::take_unsaved(const HostRecords& hosts,
+                                                                       std::size_t hosts_max) {
     std::map<MemberId, std::optional<StoredHost>> changes;
-    for (const MemberId id : std::exchange(unsaved_, {})) {
+    for (; !unsaved_.empty() && hosts_max > 0; --hosts_max) {
+        const MemberId id = unsaved_.extract(unsaved_.begin()).value();
         const auto found = hosts.find(id);
-        const bool is_kept = found != hosts.end() && !GV_MUTANT(forget_hosts) &&
-                             (!found->second.instances.empty() ||
-                              found->second.status == control::MemberStatus::dead);
+        const bool is_kept =
+            found != hosts.end() && !GV_MUTANT(forget_hosts) &&
+            (!found->second.instances.empty() || found->second.statuses.has_readers() ||
+             found->second.status == control::MemberStatus::dead);
         if (!is_kept) {
             if (saved_.erase(id) > 0) changes[id] = std::nullopt;
             continue;

@@ -19,7 +19,7 @@ public:
     [[nodiscard]] bool has_unsaved() const { return !unsaved_.empty(); }
     /// See Catalogue::take_unsaved.
     [[nodiscard]] std::map<MemberId, std::optional<StoredHost>> take_unsaved(
-        const HostRecords& hosts);
+        const HostRecords& hosts, std::size_t hosts_max);
 
 private:
     std::map<std::pair<MemberId, std::uint32_t>, Standing> standings_;

@@ -35,8 +35,8 @@ bool has_tag_of(const control::Policy& policy, const control::ServiceInstance& i
 bool is_unmatched(const control::Outlook& outlook, const control::ServiceRows& rows) {
     if (outlook.policy.kind != control::Policy::Kind::order || rows.empty()) return false;
     return std::ranges::none_of(outlook.policy.order, [&](const control::Policy::Tier& tier) {
-        return std::ranges::any_of(
-            rows, [&](const auto& row) { return outlook.is_in_tier(row->instance, tier); });
+        return std::ranges::any_of(rows,
+                                   [&](const auto& row) { return outlook.is_in_tier(*row, tier); });
     });
 }
 
@@ -77,7 +77,7 @@ void Selector::take_paths(Instant now, const PathReport& report) {
 
 void Selector::take_answer(Instant now, const Probes::Ask& ask, PortAnswer answer) {
     probes_.answered(now, ask, answer);
-    collector_.follow_port(now, host_of(ask.key.first), answer);
+    collector_.follow_port(now, ask.key.first, answer);
     refresh_soon(now, ask.service);
 }
 
@@ -88,7 +88,7 @@ void Selector::take_answer(Instant now, const Probes::Ask& ask, CheckAnswer answ
 
 void Selector::refresh_soon(Instant now, const std::string& name) {
     if (const auto found = interests_.find(name); found != interests_.end())
-        found->second.renew_at = std::min(found->second.renew_at, now + kRefreshPause);
+        found->second.renew_from(now + kRefreshPause);
 }
 
 std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::string& name) {
@@ -142,7 +142,7 @@ control::Policy Selector::policy_of(const control::ServiceRows& rows,
                                     const control::Outlook& outlook) const {
     std::map<std::string_view, PolicyVotes> votes;
     for (const auto& row : rows) {
-        if (!row->instance.policy.empty() && has_vote(*row, outlook))
+        if (!row->is_ordinary && !row->instance.policy.empty() && has_vote(*row, outlook))
             votes[row->instance.policy].add(row->instance);
     }
     if (votes.empty()) return policy_;
@@ -163,18 +163,18 @@ control::Policy Selector::policy_of(const control::ServiceRows& rows,
 }
 
 /// A zone that loses its ephemeral hosts is short of instances, until they retire.
-bool Selector::is_missed(const control::ServiceInstance& broken) const {
+bool Selector::is_missed(const control::ServiceRow& broken) const {
     const HostTable& table = catalogue_.host_table();
-    const MemberId id = host_of(broken.host_id);
+    const MemberId id = broken.host_id;
     const HostRecord& host = table.records().at(id);
     const bool has_ended = host.presence() >= Presence::left || table.is_replaced(host);
-    return (!has_ended || host.statuses.is_ephemeral) && !table.is_excused(id, broken.id);
+    return (!has_ended || host.statuses.is_ephemeral) && !table.is_excused(id, broken.instance.id);
 }
 
 /// A zone whose dead hosts have successors is not short of instances.
 std::set<control::Outlook::Key> Selector::made_up_for(const control::ServiceRows& rows) const {
     const auto is_lost = [](const auto& row) {
-        return row->instance.host_status == control::MemberStatus::dead &&
+        return !row->is_ordinary && row->instance.host_status == control::MemberStatus::dead &&
                !row->instance.is_available;
     };
     if (zone_label_.empty() || std::ranges::none_of(rows, is_lost)) return {};
@@ -185,9 +185,9 @@ std::set<control::Outlook::Key> Selector::made_up_for(const control::ServiceRows
     std::map<std::string_view, Zone> zones;
     for (const auto& row : rows) {
         const control::ServiceInstance& one = row->instance;
-        const HostRecord& host = catalogue_.host_table().records().at(host_of(one.host_id));
+        const HostRecord& host = catalogue_.host_table().records().at(row->host_id);
         Zone& zone = zones[control::zone_of(one.labels, zone_label_)];
-        if (is_lost(row)) zone.losses.emplace(host.since, std::pair(one.host_id, one.id));
+        if (is_lost(row)) zone.losses.emplace(host.since, row->key());
         if (one.status != Status::starting)
             zone.additions.insert(host.instances.at(one.id).added_at);
     }
@@ -218,12 +218,14 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
     interest.renew_at = kNever;
     for (const auto& row : list.rows()) {
         const control::ServiceInstance& one = row->instance;
-        const MemberId host = host_of(one.host_id);
-        const auto key = [&] { return control::Outlook::Key(one.host_id, one.id); };
-        const control::Rank rank = rank_of(outlook.evidence_of(*row));
+        const MemberId host = row->host_id;
         const bool is_new_host = interest.hosts.empty() || interest.hosts.back() != host;
-        if (is_new_host && one.is_available && !one.is_own && !one.is_unwatched)
+        if (is_new_host &&
+            (row->is_ordinary || (one.is_available && !one.is_own && !one.is_unwatched)))
             interest.hosts.push_back(host);
+        if (outlook.is_steady(*row) && !control::has_host(interest.troubles, host)) continue;
+        const auto key = [&] { return row->key(); };
+        const control::Rank rank = rank_of(outlook.evidence_of(*row));
         if (one.is_external)
             outlook.external_zones[key()] =
                 catalogue_.lists().zones_checking(host, one.id, zone_label_);
@@ -231,7 +233,7 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
         // It serves although its daemon is silent, so it will need no time to recover.
         if (is_usable && !one.is_available) continue;
         const bool is_broken = one.status == Status::critical || one.status == Status::flapping;
-        if (is_broken && !is_missed(one)) {
+        if (is_broken && !is_missed(*row)) {
             outlook.retired.insert(key());
         } else if (is_broken || (one.is_available && !is_usable && !one.is_unwatched)) {
             troubles.emplace(key(), kNever);
@@ -257,6 +259,9 @@ void Selector::refresh(Instant now, const std::string& name, Interest& interest)
     auto outlook = std::make_shared<const control::Outlook>(
         look(now, *list, std::move(collected.evidence), interest));
     interest.renew_at = std::min(interest.renew_at, collected.valid_until);
+    // Ten times the work for each instance that is in doubt. Few of them delay nothing.
+    constexpr Duration kRestPerInstance = std::chrono::microseconds(250);
+    interest.rest_until = now + kRestPerInstance * std::ssize(outlook->evidence) - kRefreshPause;
     interest.misaddressed = std::move(collected.misaddressed);
     interest.list = list;
     are_hosts_old_ = are_hosts_old_ || hosts != interest.hosts;
@@ -271,7 +276,7 @@ void Selector::refresh(Instant now, const std::string& name, Interest& interest)
     interest.is_unmatched = interest.is_read && is_unmatched(*outlook, list->rows());
     interest.proven.clear();
     for (const auto& [key, evidence] : outlook->evidence) {
-        const HostRecord& host = catalogue_.host_table().records().at(host_of(key.first));
+        const HostRecord& host = catalogue_.host_table().records().at(key.first);
         if (!host.visible.is_up && is_proven(evidence, host.has_daemon_ended()))
             interest.proven.push_back(key);
     }
@@ -288,10 +293,12 @@ void Selector::follow_reserve(Instant now, Interest& interest, const control::Ch
     std::set<MemberId> hosts;
     for (std::size_t at = 0; at < choice.rows().size(); ++at) {
         const control::ServiceRow& row = *choice.rows()[at];
-        if (row.fallback != control::Fallback::silent_daemon || !is_used(choice.pick(at))) continue;
-        hosts.insert(host_of(row.instance.host_id));
+        if (row.is_ordinary || row.fallback != control::Fallback::silent_daemon ||
+            !is_used(choice.pick(at)))
+            continue;
+        hosts.insert(row.host_id);
         // It has served all the time, so it needs no time to recover.
-        if (choice.is_reserve(at)) interest.troubles.erase({row.instance.host_id, row.instance.id});
+        if (choice.is_reserve(at)) interest.troubles.erase(row.key());
     }
     interest.reserve_since = hosts.empty() ? kNever : std::min(interest.reserve_since, now);
     are_hosts_old_ = are_hosts_old_ || hosts != interest.reserve_hosts;
@@ -316,6 +323,7 @@ void Selector::follow_failover(Instant now, const std::string& name, Interest& i
 void Selector::advance(Instant now) {
     const bool is_look = now >= look_at_;
     if (collector_.follow_cut_off()) are_all_old_ = true;
+    std::multimap<Instant, decltype(interests_)::iterator> due;
     for (auto each = interests_.begin(); each != interests_.end();) {
         auto& [name, interest] = *each;
         if (now >= interest.until) {
@@ -326,9 +334,17 @@ void Selector::advance(Instant now) {
             each = interests_.erase(each);
             continue;
         }
-        const bool is_old = is_look && interest.list.lock() != catalogue_.find(name);
-        if (is_old || are_all_old_ || now >= interest.renew_at) refresh(now, name, interest);
+        const bool is_old =
+            is_look && !catalogue_.lists().is_current(name, interest.list.lock().get());
+        if (is_old || are_all_old_) interest.renew_from(now);
+        if (now >= interest.renew_at) due.emplace(interest.renew_at, each);
         ++each;
+    }
+    // An outage concerns hundreds of services at once. The others stay due for the next turn.
+    for (std::size_t rows = 0; const auto& [since, each] : due) {
+        if (rows >= kRefreshedRowsMax) break;
+        refresh(now, each->first, each->second);
+        rows += catalogue_.find(each->first)->rows().size();
     }
     are_all_old_ = has_news_ = false;
     if (now >= look_at_) look_at_ = kNever;
@@ -340,17 +356,19 @@ void Selector::advance(Instant now) {
 }
 
 void Selector::follow_hosts() {
-    std::set<MemberId> hosts;
+    std::vector<MemberId> hosts;
     std::set<MemberId> in_reserve;
     for (const auto& [name, interest] : interests_) {
-        hosts.insert(interest.hosts.begin(), interest.hosts.end());
+        hosts.insert(hosts.end(), interest.hosts.begin(), interest.hosts.end());
         in_reserve.insert(interest.reserve_hosts.begin(), interest.reserve_hosts.end());
     }
     reserve_hosts_.insert(in_reserve.begin(), in_reserve.end());
     for (const MemberId id : std::exchange(reserve_hosts_, in_reserve))
         catalogue_.set_has_reserve(id, in_reserve.contains(id));
-    if (std::ranges::equal(hosts, watched_)) return;
-    watched_.assign(hosts.begin(), hosts.end());
+    std::ranges::sort(hosts);
+    hosts.erase(std::ranges::unique(hosts).begin(), hosts.end());
+    if (hosts == watched_) return;
+    watched_ = std::move(hosts);
     outbox_.push(WatchPaths{watched_});
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -33,6 +34,8 @@ public:
     static constexpr Duration kDisputePatience = std::chrono::minutes(10);
     /// A reserve that is used for a shorter time is not reported.
     static constexpr Duration kReservePatience = std::chrono::seconds(3);
+    /// One call of `advance` begins no further service after so many instances: a millisecond.
+    static constexpr std::size_t kRefreshedRowsMax = 200;
 
     /// Watch these hosts, and no others. Pass the verdicts to `take_paths`.
     struct WatchPaths {
@@ -67,6 +70,7 @@ public:
                                                                const std::string& name);
     /// Inspected services take at most half of the room, so that they cannot displace those read.
     void inspect(Instant now, const std::string& name);
+    [[nodiscard]] bool has(const std::string& name) const { return interests_.contains(name); }
     /// Null unless the service is read or inspected. It has the present index then.
     [[nodiscard]] std::shared_ptr<const control::Outlook> outlook_of(Instant now,
                                                                      const std::string& name);
@@ -96,6 +100,8 @@ public:
     [[nodiscard]] std::vector<std::string> reserves_in_use(Instant now) const;
     /// The instances of silent daemons that are known to work; see control::is_proven.
     [[nodiscard]] std::set<Probes::Key> proven() const;
+    /// Whether no member answers this host, which has lost two or more by that.
+    [[nodiscard]] bool is_cut_off() const { return collector_.is_cut_off(); }
     [[nodiscard]] std::uint64_t probes_begun() const { return probes_.begun(); }
     [[nodiscard]] std::uint64_t failovers_begun() const { return failovers_begun_; }
     [[nodiscard]] std::size_t silent_hosts() const { return collector_.silent_paths(); }
@@ -116,6 +122,7 @@ private:
         /// Until when an instance recovers; kNever while it is broken or in doubt.
         std::map<control::Outlook::Key, Instant> troubles{};
         Instant renew_at = kNever;  ///< When the outlook may change without a change of the list.
+        Instant rest_until{};       ///< Before this, only a reader of a new list causes a refresh.
         /// Suspicions make a new list with the same index.
         std::weak_ptr<const control::ServiceList> list{};
         std::set<MemberId> reserve_hosts{};  ///< Their daemons are silent, and they get requests.
@@ -125,6 +132,8 @@ private:
         std::vector<Probes::Key> proven{};
         std::optional<Failover> failover{};
         bool is_unmatched = false;
+
+        void renew_from(Instant at) { renew_at = std::min(renew_at, std::max(at, rest_until)); }
     };
 
     [[nodiscard]] control::Policy policy_of(const control::ServiceRows& rows,
@@ -134,7 +143,7 @@ private:
                                         Interest& interest) const;
     [[nodiscard]] std::set<control::Outlook::Key> made_up_for(
         const control::ServiceRows& rows) const;
-    [[nodiscard]] bool is_missed(const control::ServiceInstance& broken) const;
+    [[nodiscard]] bool is_missed(const control::ServiceRow& broken) const;
     void refresh_if_old(Instant now, const std::string& name, Interest& interest);
     void refresh_soon(Instant now, const std::string& name);
     void refresh(Instant now, const std::string& name, Interest& interest);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/endpoint.hpp"
+#include "base/subnet.hpp"
 #include "control/choice/choice.hpp"
 
 namespace grapevine::service {
@@ -87,6 +88,49 @@ void ServiceLists::add(const std::string& name, InstancePlace place, InstanceRec
     auto& [key, entry] = *names_.find(name);
     entry.instances[place] = &instance;
     instance.name = &key;
+    if (!instance.external.empty()) entry.checkers.emplace(instance.external, place);
+    if (entry.order.empty()) return;
+    const Slot slot{&table_.records().at(place.first), place, &instance};
+    entry.order.insert(std::ranges::lower_bound(entry.order, slot.key(), {}, &Slot::key), slot);
+}
+
+void ServiceLists::remove(InstancePlace place, InstanceRecord& instance) {
+    uncount(instance);
+    Name& entry = names_.at(*instance.name);
+    entry.instances.erase(place);
+    entry.checkers.erase({instance.external, place});
+    std::erase_if(entry.order, [&](const Slot& slot) { return slot.instance == &instance; });
+}
+
+void ServiceLists::drop_order(const HostRecord& host) {
+    for (const auto& [id, instance] : host.instances) names_.at(*instance.name).order.clear();
+}
+
+void ServiceLists::count(const HostRecord& host, InstanceRecord& instance) {
+    const bool is_listed = !instance.is_hidden && !host.hides_instances();
+    count_as({.is_listed = is_listed,
+              .is_available = is_listed && is_available(instance.standing.status),
+              .is_on_listed_host = is_listed && host.is_listed()},
+             instance);
+}
+
+void ServiceLists::count_as(Counted next, InstanceRecord& instance) {
+    const Counted before = std::exchange(instance.counted, next);
+    if (before == next) return;
+    Name& entry = names_.at(*instance.name);
+    entry.available = entry.available + (next.is_available ? 1 : 0) - (before.is_available ? 1 : 0);
+    if (before.is_listed == next.is_listed && before.is_on_listed_host == next.is_on_listed_host)
+        return;
+    const PublishedInstance published = decode_instance(instance.held.content).value();
+    const auto& given_tags = published.consul ? published.consul->given.tags : published.tags;
+    if (next.is_on_listed_host) entry.on_listed_hosts.add(given_tags);
+    if (before.is_on_listed_host) entry.on_listed_hosts.remove(given_tags);
+    if (next.is_listed) entry.listed.add(published.tags);
+    if (before.is_listed) entry.listed.remove(published.tags);
+    const auto address = parse_address(published.address);
+    if (!address) return;
+    if (next.is_listed) own_addresses_.emplace(address->ip, *instance.name);
+    if (before.is_listed) own_addresses_.erase(own_addresses_.find({address->ip, *instance.name}));
 }
 
 // Without a new index. A suspicion shows in the next answer, but is not worth waking readers.
@@ -103,6 +147,8 @@ void ServiceLists::drop_unread_lists() {
         // A session holds the list that it sent last.
         if (std::exchange(entry.is_read, false) || entry.list.use_count() > 1) continue;
         entry.list.reset();
+        // Only the instances of a list that was read have rows.
+        if (std::exchange(entry.order, {}).capacity() == 0) continue;
         for (const auto& [key, instance] : entry.instances) instance->row.reset();
     }
 }
@@ -110,20 +156,46 @@ void ServiceLists::drop_unread_lists() {
 std::vector<control::ServiceSummary> ServiceLists::list() const {
     std::vector<control::ServiceSummary> list;
     for (const auto& [name, entry] : names_) {
-        if (entry.instances.empty()) continue;
-        control::ServiceSummary summary{name, entry.index, 0, 0, {}};
-        std::set<std::string> tags;
-        for (const auto& [key, instance] : entry.instances) {
-            if (instance->is_hidden || table_.records().at(key.first).hides_instances()) continue;
-            ++summary.instances;
-            if (is_available(instance->standing.status)) ++summary.available;
-            const auto published = decode_instance(instance->held.content).value();
-            tags.insert(published.tags.begin(), published.tags.end());
-        }
-        summary.tags.assign(tags.begin(), tags.end());
-        if (summary.instances > 0) list.push_back(std::move(summary));
+        if (entry.listed.instances() == 0) continue;
+        list.push_back(
+            {name, entry.index, entry.listed.instances(), entry.available, entry.listed.tags()});
+        std::ranges::sort(list.back().tags);
     }
     return list;
+}
+
+std::vector<control::ListedService> ServiceLists::listed_services() const {
+    std::vector<control::ListedService> all;
+    for (const auto& [name, entry] : names_) {
+        if (entry.on_listed_hosts.instances() > 0)
+            all.push_back({name, entry.on_listed_hosts.tags()});
+    }
+    return all;
+}
+
+std::set<MemberId> ServiceLists::hosts_changed_since(std::uint64_t index) const {
+    std::set<MemberId> hosts;
+    if (index == index_) return hosts;
+    for (const auto& [name, entry] : names_) {
+        if (entry.index <= index) continue;
+        for (const auto& [place, instance] : entry.instances) {
+            if (instance->index > index) hosts.insert(place.first);
+        }
+    }
+    return hosts;
+}
+
+control::AddressOwners ServiceLists::owners_of(const Endpoint& address) const {
+    control::AddressOwners owners;
+    for (const MemberId id : table_.hosts_at({address})) {
+        const auto host = table_.host(id);
+        if (host && host->is_listed()) owners.hosts.push_back(host->name);
+    }
+    for (auto each = own_addresses_.lower_bound({address.ip, ""});
+         each != own_addresses_.end() && each->first == address.ip;
+         each = own_addresses_.upper_bound(*each))
+        owners.services.emplace_back(each->second);
+    return owners;
 }
 
 std::shared_ptr<const control::ServiceList> ServiceLists::find(const std::string& name) const {
@@ -133,24 +205,18 @@ std::shared_ptr<const control::ServiceList> ServiceLists::find(const std::string
     const Name& entry = found->second;
     entry.is_read = true;
     if (entry.list) return entry.list;
-    // The instances are in the order of their hosts' ids, so only the hosts must be sorted.
-    std::vector<std::pair<std::string_view, MemberId>> order;
-    for (const auto& [key, instance] : entry.instances) {
-        if (order.empty() || order.back().second != key.first)
-            order.emplace_back(table_.records().at(key.first).visible.description.name, key.first);
+    if (entry.order.empty()) {
+        entry.order.reserve(entry.instances.size());
+        for (const auto& [place, instance] : entry.instances)
+            entry.order.push_back({&table_.records().at(place.first), place, instance});
+        std::ranges::sort(entry.order, {}, &Slot::key);
     }
-    std::ranges::sort(order);
     control::ServiceRows rows;
-    rows.reserve(entry.instances.size());
-    for (const auto& [host_name, host_id] : order) {
-        if (table_.records().at(host_id).hides_instances()) continue;
-        for (auto each = entry.instances.lower_bound({host_id, ""});
-             each != entry.instances.end() && each->first.first == host_id; ++each) {
-            const InstanceRecord& instance = *each->second;
-            if (instance.is_hidden) continue;
-            instance.row = row_of(host_id, each->first.second, instance);
-            rows.push_back(instance.row);
-        }
+    rows.reserve(entry.order.size());
+    for (const auto& [host, place, instance] : entry.order) {
+        if (!instance->counted.is_listed) continue;
+        if (!instance->row) instance->row = row_of(place.first, place.second, *instance);
+        rows.push_back(instance->row);
     }
     entry.list = std::make_shared<control::ServiceList>(name, entry.index, std::move(rows));
     return entry.list;
@@ -189,9 +255,13 @@ control::ServiceRows ServiceLists::rows_on(MemberId id) const {
     control::ServiceRows rows;
     const auto found = table_.records().find(id);
     if (found == table_.records().end()) return rows;
-    for (const auto& [instance_id, instance] : found->second.instances) {
+    const HostRecord& host = found->second;
+    const bool was_shown = host.shown != nullptr;
+    for (const auto& [instance_id, instance] : host.instances) {
         if (!instance.is_hidden) rows.push_back(row_of(id, instance_id, instance));
     }
+    // A reader of all hosts must not leave a copy of each behind.
+    if (!was_shown) host.shown.reset();
     return rows;
 }
 
@@ -227,19 +297,12 @@ control::ServiceInstance ServiceLists::view_of(MemberId host_id, const HostRecor
     return view;
 }
 
-std::vector<HostFacts> ServiceLists::facts() const {
-    std::vector<HostFacts> all;
-    all.reserve(table_.records().size());
-    for (const auto& [id, unused] : table_.records())
-        merge_facts(all.emplace_back(table_.facts_of(id).value()));
-    return all;
-}
-
 std::vector<InstancePlace> ServiceLists::checkers_of(const InstanceRecord& external) const {
+    const auto& all = names_.at(*external.name).checkers;
     std::vector<InstancePlace> checkers;
-    for (const auto& [place, instance] : names_.at(*external.name).instances) {
-        if (instance->external == external.external) checkers.push_back(place);
-    }
+    for (auto each = all.lower_bound({external.external, {MemberId(0), ""}});
+         each != all.end() && each->first == external.external; ++each)
+        checkers.push_back(each->second);
     return checkers;
 }
 
@@ -273,7 +336,8 @@ std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
     if (instance.row) return instance.row;
     const HostRecord& host = table_.records().at(host_id);
     const Instant since = instance.standing.since;
-    control::ServiceRow row{.instance = view_of(host_id, host, id, instance, since),
+    control::ServiceRow row{.host_id = host_id,
+                            .instance = view_of(host_id, host, id, instance, since),
                             .host = table_.shown(host_id, host),
                             .since = since,
                             .index = instance.index};
@@ -285,11 +349,18 @@ std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
         row.fallback = instance.fallback;
     }
     row.is_unconfirmed = instance.is_unconfirmed;
+    const control::ServiceInstance& one = row.instance;
+    row.is_ordinary = one.status == Status::passing && !row.is_unconfirmed && one.policy.empty() &&
+                      !one.is_external && !one.is_own &&
+                      host.status == control::MemberStatus::alive;
     return std::make_shared<const control::ServiceRow>(std::move(row));
 }
 
-void ServiceLists::merge_facts(HostFacts& facts) const {
+HostFacts ServiceLists::merged(HostFacts facts) const {
     const HostRecord& host = table_.records().at(facts.id);
+    if (std::ranges::all_of(host.instances,
+                            [](const auto& each) { return each.second.external.empty(); }))
+        return facts;
     std::erase_if(facts.instances,
                   [&](const InstanceFacts& each) { return host.instances.at(each.id).is_hidden; });
     for (InstanceFacts& each : facts.instances) {
@@ -303,6 +374,7 @@ void ServiceLists::merge_facts(HostFacts& facts) const {
                 each.note = note;
         }
     }
+    return facts;
 }
 
 }  // namespace grapevine::service

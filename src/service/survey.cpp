@@ -1,6 +1,7 @@
 #include "service/survey.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <tuple>
 
 namespace grapevine::service {
@@ -87,7 +88,8 @@ Instant Survey::counts_until(MemberId id) const {
     const bool is_dated = host.is_seen_going || (host.status && !host.is_member);
     if (!is_dated && host.statuses.is_restarting && host.reported)
         return host.reported->written + Catalogue::kReaderLife;
-    if (!is_dated && table.has_company()) return host.since + kDiscoveryTime;
+    if (!is_dated && !host.was_present_at_stop && table.has_company())
+        return host.since + kDiscoveryTime;
     return host.since + Catalogue::kReaderLife;
 }
 
@@ -119,8 +121,8 @@ void Survey::advance(Instant now) {
         if (inquiry_ != before || is_first) begin(now);
     }
     for (auto each = hosts_.begin(); each != hosts_.end();) {
-        const bool still_counts = now < counts_until(each->first);
-        if (!still_counts && !each->second.readers) give_up_on(each->first, each->second.name);
+        const bool still_counts = each->second.readers || now < counts_until(each->first);
+        if (!still_counts) give_up_on(each->first, each->second.name);
         each = still_counts ? std::next(each) : hosts_.erase(each);
     }
     std::vector<MemberId> awaited;
@@ -160,10 +162,14 @@ void Survey::ask_through_others(Instant now, std::vector<MemberId> awaited) {
     relay_at_ = now + patience;
     std::erase(awaited, self_);
     // Those that have answered come first, because we know that we reach them.
-    std::vector<MemberId> others;
+    std::deque<MemberId> others;
     for (const auto& [id, host] : catalogue_.host_table().records()) {
         if (id == self_ || !host.is_present() || std::ranges::binary_search(awaited, id)) continue;
-        others.insert(hosts_.contains(id) ? others.begin() : others.end(), id);
+        if (hosts_.contains(id)) {
+            others.push_front(id);
+        } else {
+            others.push_back(id);
+        }
     }
     if (awaited.empty() || others.empty()) return;
     if (awaited.size() > kRelayedHostsMax) awaited.resize(kRelayedHostsMax);
@@ -177,6 +183,7 @@ void Survey::finish(Instant now) {
     using enum control::ReaderState;
     control::ReadersView view{inquiry_.name};
     for (auto& [id, host] : hosts_) {
+        if (now >= counts_until(id)) continue;
         if (host.is_older) {
             const auto state = is_listing() ? reading : now >= assumed_at_ ? assumed : behind;
             host.readers = {{control::ReaderKind::daemon, "", state,

@@ -24,7 +24,9 @@ constexpr std::size_t kSmallWorld = 8;
 }  // namespace
 
 Checkers::Checkers(const World& world)
-    : world_(world), is_paired_(world.size() <= kPairedHostsMax), hosts_(world.size()) {}
+    : world_(world),
+      is_paired_(world.config().is_checked && world.size() <= kPairedHostsMax),
+      hosts_(world.size()) {}
 
 void Checkers::keep(std::string_view property, std::string text) {
     if (violations_.size() >= kViolationsMax) return;

@@ -339,7 +339,7 @@ void KeeperDriver::ask(std::function<Outcome<T>(Overlay&, Instant)> question, Re
     });
 }
 
-void KeeperDriver::read_members(Reply<std::vector<control::MemberView>> done) {
+void KeeperDriver::read_members(TakeMembers done) {
     const auto list = [](const Overlay& overlay, Instant clock) {
         std::vector<control::MemberView> members;
         overlay.node().membership().for_each([&](const protocol::Member& member) {

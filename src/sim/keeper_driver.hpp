@@ -106,7 +106,7 @@ private:
     void publish(control::LogItem::Service /*change*/) override {}
     void log(control::Severity /*severity*/, std::string_view /*area*/,
              const std::string& /*text*/) override {}
-    void read_members(Reply<std::vector<control::MemberView>> done) override;
+    void read_members(TakeMembers done) override;
     void read_entries(const std::string& after, Reply<service::EntryPage> done) override;
     void write_entries(service::EntryWrites entries, Reply<void> done) override;
     void watch_paths(std::vector<MemberId> hosts) override;

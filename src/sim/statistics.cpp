@@ -79,13 +79,19 @@ void Statistics::member_changed(HostIndex host, const protocol::MemberChange& ch
         change.member.incarnation >= world_.born_as(subject)) {
         false_deaths_.emplace(member, change.member.incarnation);
     }
-    for (Watch& watch : watches_) {
-        if (!watch.is_open || watch.member != member) continue;
-        if (watch.waiting.erase(host) == 0) continue;
+    for (auto [each, end] = watches_of_.equal_range(member); each != end; ++each) {
+        Watch& watch = watches_[each->second];
+        if (!watch.stop_waiting(host)) continue;
         ++watch.informed;
         if (!watch.first) watch.first = world_.now();
-        if (watch.waiting.empty()) watch.last = world_.now();
+        if (watch.informed == watch.observers) watch.last = world_.now();
     }
+}
+
+bool Statistics::Watch::stop_waiting(HostIndex observer) {
+    if (!is_open || !is_waiting[observer]) return false;
+    is_waiting[observer] = false;
+    return true;
 }
 
 void Statistics::started(HostIndex host) {
@@ -101,9 +107,9 @@ void Statistics::started(HostIndex host) {
 void Statistics::stopping(HostIndex host, bool is_expected_to_be_noticed) {
     for (Watch& watch : watches_) {
         // A stopped host can no longer notice the death of another one.
-        if (watch.is_open && watch.waiting.erase(host) > 0) {
+        if (watch.stop_waiting(host)) {
             --watch.observers;
-            if (watch.waiting.empty() && watch.informed > 0) watch.last = world_.now();
+            if (watch.informed == watch.observers && watch.informed > 0) watch.last = world_.now();
         }
     }
     if (!is_expected_to_be_noticed) return;
@@ -111,13 +117,15 @@ void Statistics::stopping(HostIndex host, bool is_expected_to_be_noticed) {
     watch.host = host;
     watch.member = world_.member_of(host);
     watch.killed_at = world_.now();
+    watch.is_waiting.resize(hosts_.size());
     for (const HostIndex observer : world_.members()) {
         if (observer == host) continue;
         const protocol::Member* member = world_.membership(observer).find(watch.member);
         if (member == nullptr || member->status >= wire::Status::dead) continue;
-        watch.waiting.insert(observer);
+        watch.is_waiting[observer] = true;
+        ++watch.observers;
     }
-    watch.observers = watch.waiting.size();
+    watches_of_.emplace(watch.member, watches_.size());
     watches_.push_back(std::move(watch));
 }
 

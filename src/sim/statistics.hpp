@@ -95,12 +95,15 @@ private:
         MemberId member;
         Incarnation incarnation;
         Moment killed_at;
-        std::set<HostIndex> waiting;  ///< Observers that still consider it alive.
+        std::vector<bool> is_waiting;  ///< By host: an observer that still considers it alive.
         std::size_t observers = 0;
         std::size_t informed = 0;
         std::optional<Moment> first;
         std::optional<Moment> last;
         bool is_open = true;
+
+        /// False if that host was not waiting.
+        bool stop_waiting(HostIndex observer);
     };
 
     void member_changed(HostIndex host, const protocol::MemberChange& change);
@@ -109,6 +112,7 @@ private:
     const World& world_;
     std::vector<HostView> hosts_;
     std::vector<Watch> watches_;
+    std::multimap<MemberId, std::size_t> watches_of_;  ///< Positions in `watches_`.
     std::set<std::pair<MemberId, Incarnation>> false_deaths_;
     std::set<std::pair<MemberId, Incarnation>> suspected_;
     /// When each event of a stream was published. The index is sequence - 1.

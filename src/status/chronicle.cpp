@@ -324,12 +324,22 @@ void Chronicle::add_absence(const HostView& self, Event event, std::int64_t from
 }
 
 void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry entry) {
+    Subject& subject = turn.subjects[key];
+    if (const std::int64_t counted_ms = repetitions_.counted_until_ms(entry); counted_ms != 0) {
+        // The daemon before this one has dated the change up to a second differently.
+        const bool was_counted = entry.at_ms != 0 && entry.event != Event::passing
+                                     ? entry.at_ms <= counted_ms + service::OverlayTime::kSlackMs
+                                     : turn.look == Look::first && subject.at_ms <= counted_ms;
+        if (was_counted) {
+            subject = {.event = entry.event, .at_ms = entry.at_ms, .service = entry.service};
+            return;
+        }
+    }
     if (entry.at_ms == 0) entry.at_ms = turn.now_ms;
     entry.last_at_ms = entry.at_ms;
     entry.severity = std::max(entry.severity, severity_of(entry.event));
     entry.host = turn.host.name;
     entry.zone = turn.host.zone;
-    Subject& subject = turn.subjects[key];
     if (turn.now_ms - subject.recorded_ms > kCalmMs) {
         subject.streak = 0;
         subject.worst = control::Severity::info;
@@ -341,7 +351,7 @@ void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry en
         key.front() == kTemplateSubject ? kReconfigurationStreakMax : kStreakMax;
     const bool is_folding = subject.streak >= streak_max;
     const auto fold = is_folding ? history_.find(subject.fold) : std::nullopt;
-    const bool is_folded = fold && turn.now_ms - fold->entry.at_ms < kFoldMs;
+    bool is_folded = fold && turn.now_ms - fold->entry.at_ms < History::kFoldMs;
     if (is_folded) {
         HistoryEntry folded = entry;
         folded.at_ms = std::min(fold->entry.at_ms, entry.at_ms);
@@ -351,9 +361,11 @@ void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry en
         folded.severity = std::max(folded.severity, fold->entry.severity);
         if (folded.reason.empty()) folded.reason = fold->entry.reason;
         history_.replace(subject.fold, {turn.host.id, key, std::move(folded)});
+    } else if (is_folding) {
+        subject.fold = history_.add({turn.host.id, key, entry});
     } else {
-        const History::Number number = history_.add({turn.host.id, key, entry});
-        subject.fold = is_folding ? number : 0;
+        subject.fold = 0;
+        is_folded = !repetitions_.add(turn.now_ms, {turn.host.id, key, entry});
     }
     subject.event = entry.event;
     subject.streak = std::min(subject.streak + 1, streak_max);
@@ -364,6 +376,7 @@ void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry en
 }
 
 void Chronicle::sweep(std::int64_t now_ms) {
+    repetitions_.sweep(now_ms);
     for (auto& [id, subjects] : hosts_) {
         std::erase_if(subjects, [&](const auto& entry) {
             const auto& [key, subject] = entry;

@@ -10,6 +10,7 @@
 #include "service/selector.hpp"
 #include "status/history.hpp"
 #include "status/picture.hpp"
+#include "status/repetitions.hpp"
 
 namespace grapevine::status {
 
@@ -19,7 +20,7 @@ namespace grapevine::status {
 ///
 /// A *subject* is a member, an instance, a drain, a condition or a template. When one has changed
 /// kStreakMax times without a calm of kCalmMs, its further changes are folded into one entry for
-/// each kFoldMs.
+/// each History::kFoldMs. Repetitions folds the same change of many hosts.
 class Chronicle {
 public:
     static constexpr std::uint32_t kStreakMax = 6;
@@ -27,7 +28,6 @@ public:
     /// interest.
     static constexpr std::uint32_t kReconfigurationStreakMax = 40;
     static constexpr std::int64_t kCalmMs = 10LL * 60 * 1000;
-    static constexpr std::int64_t kFoldMs = 60LL * 60 * 1000;
     /// Deregistered instances of one host whose streaks are kept. Each comparison of the host reads
     /// them, and a loop that registers new ids makes thousands before the next sweep.
     static constexpr std::ptrdiff_t kRemovedKept = 512;
@@ -107,6 +107,7 @@ private:
     void record(const Turn& turn, const std::string& key, control::HistoryEntry entry);
 
     History& history_;
+    Repetitions repetitions_{history_};
     std::map<MemberId, Subjects> hosts_;
     std::vector<Change> changes_;
 };

@@ -16,6 +16,13 @@ bool is_dismissed_here(const Overview& overview, const HostView& gone) {
            std::ranges::count(own->bulletin.dismissals, gone.id, &service::Dismissal::host) > 0;
 }
 
+/// `all` is sorted by name. Null if it lacks this one.
+template <typename Named>
+const Named* find_named(const std::vector<Named>& all, const std::string& name) {
+    const auto found = std::ranges::lower_bound(all, name, {}, &Named::name);
+    return found != all.end() && found->name == name ? &*found : nullptr;
+}
+
 }  // namespace
 
 std::vector<std::string> Clerk::absent() const {
@@ -28,35 +35,38 @@ std::vector<std::string> Clerk::absent() const {
 
 // -- Services --
 
+/// Only of the services that have an entry or may need one. Thousands of others have neither.
 std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
                                                       const control::StatusView& view) {
-    const std::int64_t now_ms = overview.now_ms;
     std::map<std::string, Evidence> all;
-    for (const std::string& name : std::exchange(recalled_, {}))
-        known_[name] = {.listed_ms = now_ms, .has_served = true};
-    for (const control::ServiceTally& tally : view.services) {
-        all[tally.name].tally = tally;
-        Known& known = known_[tally.name];
-        known.listed_ms = now_ms;
-        known.has_served = known.has_served || tally.total() > tally.starting ||
-                           tally.verdict == control::ServiceVerdict::down;
-        if (tally.total() > 0 || tally.is_optional) known.is_optional = tally.is_optional;
-    }
-    std::size_t vanished = 0;
-    std::erase_if(known_, [&](const auto& each) {
-        return !all.contains(each.first) &&
-               (now_ms >= each.second.listed_ms + kReadLifeMs || ++vanished > kVanishedServicesMax);
-    });
-    for (auto& [name, known] : known_) {
-        known.is_absent = all[name].tally.available == 0;
-        all[name].is_optional = known.is_optional;
-    }
-    for (const auto& [name, expected] : overview.expected) all.try_emplace(name);
+    for (const auto& [name, expected] : overview.expected) all.try_emplace(all.end(), name);
     for (const std::string& name : std::exchange(expired_, {})) all[name].is_lost = true;
+    for (const Calm::Service& calm : overview.calm.services) {
+        if (calm.needs > 0) all.try_emplace(calm.name);
+    }
+    for (const HostView& host : overview.hosts) {
+        for (const InstanceView& instance : host.instances) {
+            if (instance.needs > 0 || (host.is_dismissed && host.is_replaced))
+                all.try_emplace(instance.service);
+        }
+    }
+    for (auto& [name, evidence] : all) {
+        if (const auto* const tally = find_named(view.services, name)) evidence.tally = *tally;
+        if (const auto known = known_.find(name); known != known_.end())
+            evidence.is_optional = known->second.is_optional;
+        const Calm::Service* const calm = find_named(overview.calm.services, name);
+        if (calm == nullptr) continue;
+        evidence.needs = calm->needs;
+        // The newest of all registrations counts only while no instance serves.
+        evidence.needs_ms = evidence.registered_ms = calm->needs_ms;
+        evidence.is_ours = calm->is_ours;
+    }
     for (const HostView& host : overview.hosts) {
         if (host.is_retired) continue;
         for (const InstanceView& instance : host.instances) {
-            Evidence& evidence = all[instance.service];
+            const auto found = all.find(instance.service);
+            if (found == all.end()) continue;
+            Evidence& evidence = found->second;
             evidence.registered_ms = std::max(evidence.registered_ms, instance.registered_ms);
             evidence.is_lost = evidence.is_lost || (host.is_dismissed && host.is_replaced);
             const bool is_higher = std::pair(instance.needs, instance.registered_ms) >
@@ -68,6 +78,31 @@ std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
         }
     }
     return all;
+}
+
+void Clerk::note_services(std::int64_t now_ms, const control::StatusView& view) {
+    for (const std::string& name : std::exchange(recalled_, {}))
+        known_[name] = {.listed_ms = now_ms, .has_served = true};
+    // Both are sorted by name, so one pass compares them.
+    auto next = known_.begin();
+    std::size_t vanished = 0;
+    const auto pass_unlisted = [&] {
+        next->second.is_absent = true;
+        const bool is_forgotten =
+            now_ms >= next->second.listed_ms + kReadLifeMs || ++vanished > kVanishedServicesMax;
+        next = is_forgotten ? known_.erase(next) : std::next(next);
+    };
+    for (const control::ServiceTally& tally : view.services) {
+        while (next != known_.end() && next->first < tally.name) pass_unlisted();
+        const bool is_known = next != known_.end() && next->first == tally.name;
+        Known& known = (is_known ? next++ : known_.try_emplace(next, tally.name))->second;
+        known.listed_ms = now_ms;
+        known.has_served = known.has_served || tally.total() > tally.starting ||
+                           tally.verdict == control::ServiceVerdict::down;
+        known.is_absent = tally.available == 0;
+        if (tally.total() > 0 || tally.is_optional) known.is_optional = tally.is_optional;
+    }
+    while (next != known_.end()) pass_unlisted();
 }
 
 Clerk::WriteDelay Clerk::correct(service::ExpectedService& expected, const Evidence& evidence,
@@ -133,6 +168,7 @@ service::EntryWrites Clerk::follow(const Overview& overview, const control::Stat
     const bool is_isolated = view.is_isolated();
     Wishes wishes;
     wish_for_hosts(overview, view.members > 1 && !is_isolated, wishes);
+    note_services(overview.now_ms, view);
     for (const auto& [name, evidence] : collect(overview, view)) {
         const auto stored = overview.expected.find(name);
         const auto before =
@@ -151,9 +187,10 @@ service::EntryWrites Clerk::follow(const Overview& overview, const control::Stat
 service::EntryWrites Clerk::take_due(const Overview& overview, Wishes wishes) {
     constexpr std::int64_t kRetryMs = 1000;
     constexpr std::int64_t kWaitMaxMs = 30'000;
-    const std::int64_t rank = std::ranges::count_if(overview.hosts, [&](const HostView& host) {
-        return host.is_present() && host.id < overview.self;
-    });
+    const std::int64_t rank = static_cast<std::int64_t>(overview.calm.hosts_before_self) +
+                              std::ranges::count_if(overview.hosts, [&](const HostView& host) {
+                                  return host.is_present() && host.id < overview.self;
+                              });
     // Those beyond the longest wait share as many seconds again.
     const std::int64_t turn_ms = std::min(rank * 1000, kWaitMaxMs + (rank * 1000 % kWaitMaxMs));
     const std::array<std::int64_t, 3> waits_ms = {0, turn_ms, kDoubtMs + turn_ms};

@@ -64,6 +64,7 @@ private:
         bool is_optional = false;
     };
 
+    void note_services(std::int64_t now_ms, const control::StatusView& view);
     [[nodiscard]] std::map<std::string, Evidence> collect(const Overview& overview,
                                                           const control::StatusView& view);
     static void wish_for_hosts(const Overview& overview, bool has_company, Wishes& wishes);

@@ -50,6 +50,8 @@ class History {
 public:
     using Number = std::uint64_t;
     static constexpr std::chrono::milliseconds kAgeMax = std::chrono::days(7);
+    /// One entry counts the repetitions of at most this time.
+    static constexpr std::int64_t kFoldMs = 60LL * 60 * 1000;
     /// What a row costs in SQLite or in memory apart from its value and the name of its bucket.
     static constexpr std::size_t kRowBytes = 96;
     /// The share of a source is the room divided by this: some 600 entries.

@@ -1,5 +1,6 @@
 #include "status/history.hpp"
 
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 
 #include "control/limits.hpp"
@@ -55,6 +56,87 @@ struct HistoryTest : testing::Test {
         return all;
     }
 };
+
+/// Each host has "everywhere", and nine services of 20 instances.
+struct FleetHistoryTest : HistoryTest {
+    std::vector<HostView> fleet;
+
+    void add_hosts(std::uint64_t count) {
+        for (std::uint64_t number = 0; number < count; ++number) {
+            HostView& added = fleet.emplace_back(
+                HostView{.id = MemberId(number + 2), .name = fmt::format("host-{}", number)});
+            for (std::uint64_t app = 0; app < 10; ++app) {
+                const std::string name =
+                    app == 9 ? "everywhere" : fmt::format("app-{:03}", (number % 50 * 9) + app);
+                added.instances.push_back({name, name, 0, InstanceState::passing});
+            }
+        }
+        look_at_all(Chronicle::Look::later);
+    }
+    void look_at_all(Chronicle::Look how) {
+        for (const HostView& each : fleet) chronicle->compare(now_ms, each, how);
+        now_ms += Chronicle::kCatchUpMs;
+    }
+    void set_third(service::Presence presence, InstanceState state) {
+        now_ms += Chronicle::kCalmMs;
+        for (std::size_t at = 0; at < fleet.size(); at += 3) {
+            fleet[at].presence = presence;
+            fleet[at].since_ms = now_ms;
+            for (InstanceView& instance : fleet[at].instances) {
+                instance.state = state;
+                instance.since_ms = now_ms;
+            }
+        }
+        look_at_all(Chronicle::Look::later);
+        look_at_all(Chronicle::Look::later);
+    }
+    [[nodiscard]] std::uint64_t changes(control::HistoryEvent event) const {
+        std::uint64_t sum = 0;
+        for (const auto& entry : entries()) sum += entry.event == event ? entry.count : 0;
+        return sum;
+    }
+};
+
+TEST_F(FleetHistoryTest, the_start_of_a_thousand_hosts_and_five_outages_of_a_third_fit) {
+    add_hosts(1000);
+    for (int outage = 0; outage < 5; ++outage) {
+        set_third(service::Presence::dead, InstanceState::lost);
+        set_third(service::Presence::alive, InstanceState::passing);
+    }
+    EXPECT_EQ(changes(control::HistoryEvent::joined), 1000U) << "the oldest entries";
+    EXPECT_EQ(changes(control::HistoryEvent::lost), 5U * 3340);
+    EXPECT_LT(history->bytes(), kHistoryBytesMax * 2 / 3);
+    EXPECT_EQ(texts({.name = "host-999", .kinds = {"member"}}).size(), 11U);
+}
+
+TEST_F(FleetHistoryTest, repetitions_have_entries_of_their_own_until_the_allowance_is_used) {
+    const auto add = [&](std::int64_t number) {
+        host.id = MemberId(static_cast<std::uint64_t>(number) + 2);
+        chronicle->compare(now_ms, host, Chronicle::Look::later);
+    };
+    for (std::int64_t number = 0; number <= Repetitions::kAllowance; ++number) add(number);
+    EXPECT_EQ(std::ssize(texts({.name = "web"})), Repetitions::kAllowance + 1);
+    add(Repetitions::kAllowance + 1);
+    EXPECT_EQ(std::ssize(texts({.name = "web"})), Repetitions::kAllowance + 1);
+    EXPECT_EQ(texts({.name = "web"}).back(),
+              "the same on several hosts; the last one: web on a is available");
+}
+
+TEST_F(FleetHistoryTest, a_restart_does_not_record_again_what_was_only_counted) {
+    add_hosts(200);
+    using State = std::pair<service::Presence, InstanceState>;
+    for (const auto& [presence, state] :
+         {State(service::Presence::dead, InstanceState::lost),
+          State(service::Presence::alive, InstanceState::passing)}) {
+        set_third(presence, state);
+        const auto before = entries();
+        save();
+        start();
+        look_at_all(Chronicle::Look::first);
+        look_at_all(Chronicle::Look::later);
+        EXPECT_TRUE(entries() == before);
+    }
+}
 
 TEST_F(HistoryTest, what_works_at_the_start_and_states_that_pass_are_not_recorded) {
     set(InstanceState::starting);

@@ -81,10 +81,11 @@ void IncidentLog::follow_outages(std::int64_t now_ms, const Tallies& tallies,
 }
 
 std::vector<control::HistoryEntry> IncidentLog::follow(std::int64_t now_ms, const Tallies& tallies,
-                                                       const control::StatusView& view) {
+                                                       const control::StatusView& view,
+                                                       Lists lists) {
     std::vector<control::HistoryEntry> entries;
-    // An isolated host does not know which services work.
-    if (view.is_isolated()) {
+    // Such a host does not know which services work.
+    if (view.is_isolated() || lists == Lists::partial) {
         std::erase_if(outages_, [](const auto& each) { return !each.second.is_recorded; });
     } else {
         follow_outages(now_ms, tallies, entries);

@@ -26,9 +26,11 @@ public:
     /// `history` outlives it.
     explicit IncidentLog(History& history);
 
+    /// partial: this daemon has not yet got the lists of the overlay that it joins.
+    enum class Lists : std::uint8_t { whole, partial };
     /// Returns the new entries.
     std::vector<control::HistoryEntry> follow(std::int64_t now_ms, const Tallies& tallies,
-                                              const control::StatusView& view);
+                                              const control::StatusView& view, Lists lists);
     /// The recorded outages that are not over, as alerts that fire.
     [[nodiscard]] std::vector<StoredAlert> open_outages() const;
     /// By their ids.

@@ -52,7 +52,8 @@ void complete(ProblemView& problem) {
     std::ranges::stable_sort(problem.consequences, std::greater(), &Consequence::severity);
     problem.count = problem.details.size();
     if (!problem.details.empty()) {
-        problem.since_ms = problem.details.front().since_ms;
+        if (problem.kind != ProblemKind::isolated)
+            problem.since_ms = problem.details.front().since_ms;
         if (problem.reason.empty()) problem.reason = problem.details.front().reason;
     }
     if (!problem.consequences.empty())
@@ -94,6 +95,8 @@ ProblemView with_silent(ProblemView problem, const Hosts& silent, const Tallies&
     const bool is_in_use = std::ranges::any_of(services, [&](const std::string& name) {
         return tallies.at(name).proven > 0 || tallies.at(name).is_reserve_in_use;
     });
+    // A host that is cut off from a large overlay has no member that it could dismiss.
+    if (problem.details.empty()) return problem;
     problem.is_dismissable = true;
     problem.cure += is_in_use ? "; its instances still get requests, and this ends them: grapevine "
                               : "; if that is for good: grapevine ";
@@ -115,14 +118,15 @@ bool is_cut_off(const Hosts& hosts) {
            std::ranges::any_of(hosts, is_silent);
 }
 
-std::string names_of(const Hosts& hosts) {
-    constexpr std::size_t kNamed = 5;
-    std::multiset<std::string_view> sorted;
+/// With the calm hosts, if these are given.
+std::string names_of(const Hosts& hosts, const Calm& calm = {}) {
+    const std::uint64_t count = hosts.size() + calm.hosts;
+    std::multiset<std::string_view> sorted(calm.first_names.begin(), calm.first_names.end());
     for (const HostView* host : hosts) sorted.insert(host->name);
     std::vector<std::string_view> names(sorted.begin(), sorted.end());
-    names.resize(std::min(names.size(), kNamed));
+    names.resize(std::min(names.size(), kNamedHosts));
     const std::string more =
-        hosts.size() > kNamed ? fmt::format(" and {} more", hosts.size() - kNamed) : "";
+        count > kNamedHosts ? fmt::format(" and {} more", count - kNamedHosts) : "";
     return fmt::format("{}{}", fmt::join(names, ", "), more);
 }
 
@@ -160,16 +164,21 @@ void add_failed(Hosts failed, const Tallies& tallies, std::vector<ProblemView>& 
 }
 
 /// `refusal`: why the members refuse this host; or null.
-ProblemView isolation_of(const std::string& own_name, const Hosts& others,
+ProblemView isolation_of(const std::string& own_name, const Hosts& others, const Calm& calm,
                          const control::Condition* refusal, const Tallies& tallies) {
     ProblemView problem =
         with_silent({.id = "isolated",
                      .kind = ProblemKind::isolated,
                      .severity = Severity::error,
                      .text = own_name + " reaches no other member",
-                     .reason = names_of(others) + " do not answer",
+                     .reason = names_of(others, calm) + " do not answer",
                      .cure = "look at the network of this host first, then at the others"},
                     others, tallies);
+    // It began with the last death. While members are left, Incidents dates it.
+    if (calm.hosts == 0 && std::ranges::all_of(others, &HostView::has_failed)) {
+        for (const HostView* host : others)
+            problem.since_ms = std::max(problem.since_ms, host->since_ms);
+    }
     if (refusal == nullptr) return problem;
     problem.text = own_name + " is refused by the members";
     problem.reason = "they do not answer this host, so it cannot tell which of them run";
@@ -194,15 +203,19 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
                 refusal = &each;
         }
     }
+    // In a large or overloaded group, a host that is cut off still has the others as members.
+    const bool is_unanswered =
+        overview.is_cut_off &&
+        (overview.calm.hosts > 0 || std::ranges::any_of(others, &HostView::is_present));
     // Members do not answer a host that they refuse, so their silence says nothing about them.
-    if (is_cut_off(others) ||
+    if (is_unanswered || (overview.calm.hosts == 0 && is_cut_off(others)) ||
         (refusal != nullptr && std::ranges::any_of(others, &HostView::has_failed))) {
-        problems.push_back(isolation_of(own_name, others, refusal, tallies));
+        problems.push_back(isolation_of(own_name, others, overview.calm, refusal, tallies));
         return;
     }
     Hosts failed;
     for (const auto& [zone, hosts] : zones) {
-        if (!zone.empty() && is_cut_off(hosts)) {
+        if (!zone.empty() && !overview.calm.zones.contains(zone) && is_cut_off(hosts)) {
             problems.push_back(
                 with_silent({.id = "zone:" + zone,
                              .kind = ProblemKind::zone_unreachable,
@@ -609,7 +622,9 @@ std::string headline_of(const control::Condition& condition, std::string_view wh
 control::StatusView find_problems(const Overview& overview, const Tallies& tallies,
                                   const LastChange& last_change) {
     control::StatusView view;
-    std::set<std::string_view> zones;
+    view.members = overview.calm.hosts;
+    std::set<std::string_view> zones(overview.calm.zones.begin(), overview.calm.zones.end());
+    zones.erase("");
     for (const HostView& host : overview.hosts) {
         view.members += host.is_present() ? 1 : 0;
         view.members_dead += host.has_failed() ? 1 : 0;
@@ -623,6 +638,7 @@ control::StatusView find_problems(const Overview& overview, const Tallies& talli
     for (ProblemView& problem : view.problems) complete(problem);
     absorb_results(overview, last_change, view.problems);
     view.drains = drains_of(overview.hosts);
+    view.services.reserve(tallies.size());
     for (const auto& [name, tally] : tallies) {
         if (tally.total() > 0 || tally.needs > 0 || tally.verdict == ServiceVerdict::down)
             view.services.push_back(tally);

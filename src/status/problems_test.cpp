@@ -6,6 +6,7 @@
 #include "base/random.hpp"
 #include "control/limits.hpp"
 #include "status/alerts.hpp"
+#include "status/census.hpp"
 #include "status/clerk.hpp"
 #include "status/incident_log.hpp"
 #include "status/incidents.hpp"
@@ -49,10 +50,29 @@ struct ProblemsTest : ::testing::Test {
         const Status status = kind == NoteKind::drained ? Status::maintenance : Status::critical;
         add(number, service, status).note = {0, status, kind, since_ms, "why"};
     }
+    /// As a daemon makes it.
     Overview overview() {
-        host(1);
+        Census census(MemberId(1), "dc");
+        for (host(1); const auto& [number, facts] : hosts) census.take(facts);
+        std::vector<service::HostFacts> listed;
+        for (const auto& [number, facts] : hosts) {
+            if (census.listed().contains(facts.id)) listed.push_back(Census::without_calm(facts));
+        }
+        Overview made = overview_of(listed);
+        made.calm = census.calm(time);
+        return made;
+    }
+    /// Nothing counts as calm in it.
+    Overview plain_overview() {
+        std::vector<service::HostFacts> all;
+        all.reserve(hosts.size() + 1);
+        for (host(1); const auto& [number, facts] : hosts) all.push_back(facts);
+        return overview_of(all);
+    }
+    [[nodiscard]] Overview overview_of(const std::vector<service::HostFacts>& listed) const {
         Overview made{MemberId(1), {}, expected, now_ms};
-        for (const auto& [number, facts] : hosts) made.hosts.push_back(view_of(facts, time, "dc"));
+        for (const service::HostFacts& facts : listed)
+            made.hosts.push_back(view_of(facts, time, "dc"));
         apply_dismissals(made.hosts);
         for (HostView& each : made.hosts) {
             for (InstanceView& instance : each.instances)
@@ -63,6 +83,7 @@ struct ProblemsTest : ::testing::Test {
     control::StatusView view() {
         const Tallies tallies = tally_services(overview());
         control::StatusView found = find_problems(overview(), tallies);
+        EXPECT_EQ(found, find_problems(plain_overview(), tally_services(plain_overview())));
         Incidents().follow(now_ms, tallies, false, found);
         return found;
     }
@@ -91,6 +112,32 @@ TEST_F(ProblemsTest, what_a_dead_host_takes_with_it_stands_under_it) {
     EXPECT_EQ(texts(), (Texts{"h2 is dead", "- db has no available instance",
                               "- web has 1 of 2 instances"}));
     EXPECT_EQ(view().problems.at(0).severity, Severity::error);
+}
+
+TEST_F(ProblemsTest, a_host_that_is_cut_off_and_keeps_its_members_offers_no_dismissal) {
+    host(2);
+    host(3);
+    Overview cut_off = overview();
+    cut_off.is_cut_off = true;
+    cut_off.calm.first_names = {"h2", "h3"};
+    const control::ProblemView problem = find_problems(cut_off, {}).problems.at(0);
+    EXPECT_EQ(problem.reason, "h2, h3 do not answer");
+    EXPECT_FALSE(problem.is_dismissable || problem.cure.contains("dismiss"));
+}
+
+TEST_F(ProblemsTest, an_isolation_does_not_begin_with_an_earlier_death) {
+    host(2);
+    host(3);
+    set(4, Presence::dead);
+    Overview cut_off = overview();
+    cut_off.is_cut_off = true;
+    EXPECT_EQ(find_problems(cut_off, {}).problems.at(0).since_ms, 0) << "Incidents dates it";
+    for (const std::uint64_t number : {2U, 3U}) {
+        set(number, Presence::dead);
+        host(number).since = Instant(std::chrono::minutes(4));
+    }
+    const control::StatusView alone = find_problems(overview(), {});
+    EXPECT_EQ(alone.problems.at(0).since_ms, time.ms_of(host(2).since));
 }
 
 TEST_F(ProblemsTest, a_refused_host_calls_no_member_dead) {
@@ -341,7 +388,7 @@ struct IncidentsTest : ProblemsTest {
         incidents = {};
     }
     Outcome<RetirementPlan> retire(const Texts& patterns) {
-        auto plan = plan_retirement(overview(), {patterns});
+        auto plan = plan_retirement(plain_overview(), {patterns});
         if (plan) apply(plan->writes);
         return plan;
     }
@@ -629,13 +676,17 @@ TEST_F(IncidentsTest, only_the_evidence_of_this_host_keeps_a_silent_daemon_from_
 TEST_F(IncidentsTest, the_history_has_no_outage_while_the_reserve_works) {
     History history("demo", {});
     IncidentLog log(history);
+    IncidentLog::Lists lists = IncidentLog::Lists::partial;
     const auto entries_in = [&](std::int64_t time_ms) {
-        const std::size_t at_once = log.follow(now_ms, tally_services(overview()), view()).size();
+        const std::size_t at_once =
+            log.follow(now_ms, tally_services(overview()), view(), lists).size();
         now_ms += time_ms;
-        return at_once + log.follow(now_ms, tally_services(overview()), view()).size();
+        return at_once + log.follow(now_ms, tally_services(overview()), view(), lists).size();
     };
     add(2, "db");
     kill(2);
+    EXPECT_EQ(entries_in(IncidentLog::kReserveNewsMs), 0U) << "other instances may be on their way";
+    lists = IncidentLog::Lists::whole;
     EXPECT_EQ(entries_in(10'000), 0U);
     host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
     host(9).bulletin.conditions.front().subject = "db";

@@ -27,6 +27,9 @@ std::vector<Candidate> candidates_of(const Overview& overview, control::RetireRe
     using enum control::RetireRequest::Kind;
     std::vector<Candidate> all;
     std::set<std::string> with_needs;
+    for (const Calm::Service& calm : overview.calm.services) {
+        if (calm.needs > 0) with_needs.insert(calm.name);
+    }
     for (const HostView& each : overview.hosts) {
         for (const InstanceView& instance : each.instances) {
             if (instance.needs > 0 && each.is_present()) with_needs.insert(instance.service);

@@ -95,6 +95,12 @@ control::ProblemDetail detail_of(const HostView& host, const InstanceView& insta
 
 Tallies tally_services(const Overview& overview) {
     Tallies tallies;
+    for (const Calm::Service& calm : overview.calm.services) {
+        Tally& tally = tallies.try_emplace(tallies.end(), calm.name)->second;
+        tally.available = tally.on_duty = calm.instances;
+        tally.is_optional = calm.is_optional;
+        tally.needs = calm.needs;
+    }
     for (const auto& [name, expected] : overview.expected) tallies.try_emplace(name);
     for (const HostView& host : overview.hosts) {
         if (host.is_retired) continue;

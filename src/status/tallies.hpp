@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,11 +18,36 @@ namespace grapevine::status {
 /// For this long an instance that starts or is drained counts as present.
 inline constexpr std::int64_t kDeployMs = 120'000;
 
+/// A text about many hosts names so many of them.
+inline constexpr std::size_t kNamedHosts = 5;
+
+/// The hosts and instances about which there is nothing to say; see Census.
+struct Calm {
+    struct Service {
+        std::string name;
+        std::uint64_t instances = 0;
+        bool is_optional = false;  ///< All are.
+        /// The highest, with the time and the host of the newest registration that has it.
+        std::uint32_t needs = 0;
+        std::int64_t needs_ms = 0;
+        bool is_ours = false;
+    };
+    std::uint64_t hosts = 0;
+    std::uint64_t hosts_before_self = 0;  ///< By id.
+    std::set<std::string> zones{};        ///< Of these hosts.
+    std::vector<Service> services{};      ///< By name.
+    /// The first kNamedHosts of their names in the alphabet, while this host is cut off.
+    std::multiset<std::string> first_names{};
+};
+
+/// Each host and each instance is either in `hosts` or in `calm`.
 struct Overview {
     MemberId self;
     std::vector<HostView> hosts;  ///< By id, after `apply_dismissals`.
     service::ExpectedServices expected{};
     std::int64_t now_ms = 0;
+    bool is_cut_off = false;  ///< See service::Selector::is_cut_off.
+    Calm calm{};
 };
 
 /// A host whose callers get no instance.

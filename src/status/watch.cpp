@@ -43,12 +43,30 @@ std::optional<HostView> Watch::host_of(MemberId id) const {
     return view_of(*std::move(facts), registry_.time(), zone_label_);
 }
 
-std::vector<HostView> Watch::hosts() const {
+void Watch::count_all() {
+    const service::Catalogue& catalogue = registry_.catalogue();
+    census_ = std::make_unique<Census>(registry_.self(), zone_label_);
+    for (const auto& [id, unused] : catalogue.host_table().records())
+        census_->take(catalogue.lists().merged(catalogue.host_table().facts_of(id).value()));
+}
+
+std::vector<HostView> Watch::hosts(const std::string& named) const {
     std::vector<HostView> all;
     if (!is_settled_) all.push_back({.id = registry_.self(), .name = host_name_});
     if (is_settled_) {
-        for (service::HostFacts& facts : registry_.catalogue().lists().facts())
+        const service::Catalogue& catalogue = registry_.catalogue();
+        std::set<MemberId> ids = census_->listed();
+        if (catalogue.lists().contains(named)) {
+            for (const auto& [place, unused] : catalogue.lists().instances_of(named))
+                ids.insert(place.first);
+        }
+        all.reserve(ids.size());
+        for (const MemberId id : ids) {
+            auto known = catalogue.host_table().facts_of(id);
+            if (!known) continue;
+            auto facts = Census::without_calm(catalogue.lists().merged(*std::move(known)), named);
             all.push_back(view_of(std::move(facts), registry_.time(), zone_label_));
+        }
     }
     for (HostView& host : all) {
         if (host.id != registry_.self()) continue;
@@ -61,18 +79,36 @@ std::vector<HostView> Watch::hosts() const {
 
 // -- Problems --
 
-Overview Watch::overview(Instant now) const {
-    Overview made{registry_.self(), hosts(), {}, ms_of(now)};
-    if (is_settled_) made.expected = registry_.catalogue().expected();
+std::multiset<std::string> Watch::first_calm_names() const {
+    std::multiset<std::string> names;
+    for (const auto& [id, host] : registry_.catalogue().host_table().records()) {
+        const std::string& name = host.visible.description.name;
+        if ((names.size() == kNamedHosts && name >= *names.rbegin()) ||
+            census_->listed().contains(id))
+            continue;
+        names.insert(name);
+        if (names.size() > kNamedHosts) names.erase(std::prev(names.end()));
+    }
+    return names;
+}
+
+Overview Watch::overview(Instant now, const std::string& named) const {
+    Overview made{registry_.self(), hosts(named), {}, ms_of(now), is_cut_off_};
+    if (is_settled_) {
+        made.expected = registry_.catalogue().expected();
+        made.calm = census_->calm(registry_.time());
+        std::erase_if(made.calm.services, [&](const auto& each) { return each.name == named; });
+        if (is_cut_off_) made.calm.first_names = first_calm_names();
+    }
     std::erase_if(made.hosts, [&](const HostView& host) {
         return host.presence == service::Presence::missing && host.instances.empty() &&
                now < settled_at_ + kCatchUpTime;
     });
     apply_dismissals(made.hosts);
     for (HostView& host : made.hosts) {
-        if (host.is_up) continue;
+        if (host.is_up || proven_.empty()) continue;
         for (InstanceView& instance : host.instances)
-            instance.is_proven = proven_.contains({control::id_text(host.id), instance.id});
+            instance.is_proven = proven_.contains({host.id, instance.id});
     }
     return made;
 }
@@ -120,20 +156,37 @@ bool Watch::follow_contact(Instant now, const control::StatusView& next) {
     return now < caught_up_at_;
 }
 
-const control::StatusView& Watch::view(Instant now) {
-    if (!std::exchange(is_view_old_, false)) return view_;
-    const Overview all = overview(now);
-    const Tallies tallies = tally_services(all);
+void Watch::note_troubles(Instant now, const Overview& all) {
+    constexpr std::size_t kCommonHosts = service::NoteWriter::kCommonHosts;
+    std::map<std::string_view, std::set<MemberId>> hosts_with;
+    std::size_t size = all.hosts.size();
     in_doubt_.clear();
     for (const HostView& host : all.hosts) {
+        size += host.instances.size();
         for (const InstanceView& instance : host.instances) {
             if (instance.state == control::InstanceState::lost && !host.is_off)
                 in_doubt_.insert(instance.service);
         }
+        for (const control::Condition& each : host.bulletin.conditions) {
+            std::set<MemberId>& hosts = hosts_with[each.name];
+            if (host.is_present() && hosts.size() < kCommonHosts) hosts.insert(host.id);
+        }
     }
-    // A view takes some microseconds for each instance, and a large group changes every second.
-    rest_until_ = now + std::min<Duration>(std::chrono::seconds(registry_.catalogue().size() / 500),
-                                           kReviewPause / 2);
+    common_conditions_.clear();
+    for (const auto& [name, hosts] : hosts_with) {
+        if (hosts.size() == kCommonHosts) common_conditions_.emplace(name);
+    }
+    // A view takes some microseconds for each of these, and a large outage changes every second.
+    rest_until_ = now + std::min<Duration>(std::chrono::seconds(size / 500), kReviewPause / 2);
+}
+
+const control::StatusView& Watch::view(Instant now) {
+    // The census must not be older than the listed hosts, also in the middle of an input.
+    if (is_settled_) advance(now);
+    if (!std::exchange(is_view_old_, false)) return view_;
+    const Overview all = overview(now);
+    const Tallies tallies = tally_services(all);
+    note_troubles(now, all);
     const auto known_dates = std::exchange(shortage_dates_, {});
     control::StatusView next = find_problems(all, tallies, [&](const std::string& service) {
         const auto [date, is_new] = shortage_dates_.try_emplace(service);
@@ -155,7 +208,10 @@ const control::StatusView& Watch::view(Instant now) {
     }
     incidents_.follow(all.now_ms, tallies, is_catching_up, next);
     if (is_settled_) {
-        for (control::HistoryEntry& entry : incident_log_.follow(all.now_ms, tallies, next)) {
+        using enum IncidentLog::Lists;
+        const IncidentLog::Lists lists = registry_.follower().is_partial() ? partial : whole;
+        for (control::HistoryEntry& entry :
+             incident_log_.follow(all.now_ms, tallies, next, lists)) {
             save_at_ = std::min(save_at_, now + kSavePause);
             outbox_.push(Recorded{std::move(entry)});
         }
@@ -177,7 +233,7 @@ const control::StatusView& Watch::view(Instant now) {
 }
 
 control::ServiceDiagnosis Watch::diagnose(Instant now, const std::string& service) const {
-    return status::diagnose(overview(now), service);
+    return status::diagnose(overview(now, service), service);
 }
 
 void Watch::note_expiry(Instant now, const std::string& service) {
@@ -202,7 +258,13 @@ void Watch::end_dealt_with(Instant now) {
 }
 
 Outcome<RetirementPlan> Watch::retire(Instant now, const control::RetireRequest& request) {
-    RetirementPlan plan = GV_TRY(plan_retirement(overview(now), request));
+    Overview all = overview(now);
+    // The refusal for a calm host must say that it is alive.
+    for (const auto& [id, host] : registry_.catalogue().host_table().records()) {
+        if (is_settled_ && !census_->listed().contains(id))
+            all.hosts.push_back({.id = id, .name = host.visible.description.name});
+    }
+    RetirementPlan plan = GV_TRY(plan_retirement(all, request));
     if (!plan.view.hosts.empty()) GV_TRY_VOID(request.remit.permit_group());
     for (const std::string& name : plan.view.services)
         GV_TRY_VOID(request.remit.permit_service(name));
@@ -282,11 +344,12 @@ void Watch::settle(Instant now) {
     caught_up_at_ = now + kCatchUpTime;
     alerts_.start(now, history_.alerts().value_or(incident_log_.open_outages()));
     std::set<MemberId> known;
-    for (const service::HostFacts& facts : registry_.catalogue().lists().facts()) {
-        known.insert(facts.id);
-        catching_up_.insert(facts.id);
-        chronicle_.compare(ms_of(now), host_of(facts.id).value(), Chronicle::Look::first);
+    for (const auto& [id, unused] : registry_.catalogue().host_table().records()) {
+        known.insert(id);
+        chronicle_.compare(ms_of(now), host_of(id).value(), Chronicle::Look::first);
+        if (chronicle_.is_catching_up(ms_of(now), id)) catching_up_.insert(id);
     }
+    count_all();
     chronicle_.keep(known);
     for (auto& [publisher, announced] : std::exchange(early_, {}))
         add(now, publisher, std::move(announced));
@@ -294,6 +357,7 @@ void Watch::settle(Instant now) {
 
 void Watch::end(Instant now) {
     is_recording_ = is_settled_ = false;
+    census_.reset();
     is_view_old_ = true;
     save(now);
 }
@@ -308,12 +372,18 @@ void Watch::advance(Instant now) {
     }
     if (!is_recording_) begin(now);
     if (!is_settled_ && follower.is_settled()) settle(now);
+    if (is_settled_ && !census_->is_for(registry_.self(), zone_label_)) count_all();
     for (const MemberId id : touched) look_at(now, id);
     take_changes(now);
 }
 
 void Watch::look_at(Instant now, MemberId id) {
-    const auto host = host_of(id);
+    const service::Catalogue& catalogue = registry_.catalogue();
+    auto facts = catalogue.host_table().facts_of(id);
+    if (is_settled_ && facts) census_->take(catalogue.lists().merged(*facts));
+    if (is_settled_ && !facts) census_->forget(id);
+    std::optional<HostView> host;
+    if (facts) host = view_of(*std::move(facts), registry_.time(), zone_label_);
     if (!is_settled_) {
         // A host that is unknown may only not have been found yet.
         if (host && (host->is_present() || host->is_seen_going))
@@ -400,13 +470,15 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
     if (is_closed_) return;
     registry_.time().follow(moment);
     registry_.notes().set_conditions(now, surroundings.conditions,
-                                     registry_.catalogue().host_table().records().size());
+                                     registry_.catalogue().host_table().records().size(),
+                                     common_conditions_);
     const auto take = [this](auto& kept, const auto& present) {
         if (std::exchange(kept, present) != present) is_view_old_ = true;
     };
     take(conditions_, registry_.notes().conditions());
     take(host_name_, surroundings.host_name);
     take(zone_label_, surroundings.zone_label);
+    if (is_settled_ && !census_->is_for(registry_.self(), zone_label_)) count_all();
     // The reason of a failover changes with its numbers.
     is_view_old_ = is_view_old_ || !view_.failovers.empty();
     // After a jump of the clock the incidents begin again. Those that have paged are resumed.
@@ -417,9 +489,16 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
     take(zero_ms_, ms_of(Instant()));
     take(testimonies_, surroundings.testimonies);
     if (is_settled_ && now < read_at_ + service::Catalogue::kReaderLife) {
-        for (const std::string& name : in_doubt_) registry_.selector().inspect(now, name);
+        // The first inspection of a service makes its list. All begin long before an alert is due.
+        constexpr std::size_t kFirstInspections = 16;
+        service::Selector& selector = registry_.selector();
+        for (std::size_t begun = 0; const std::string& name : in_doubt_) {
+            if (selector.has(name) || ++begun <= kFirstInspections) selector.inspect(now, name);
+        }
     }
     take(proven_, registry_.selector().proven());
+    if (is_cut_off_ != registry_.selector().is_cut_off()) rest_until_ = now;
+    take(is_cut_off_, registry_.selector().is_cut_off());
     if (now - before > kStallMin) caught_up_at_ = now + kCatchUpTime;
     if (now >= review_at_ || ms_of(now) >= incidents_.deadline_ms()) is_view_old_ = true;
     if (is_settled_) {
@@ -429,7 +508,15 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
                                    ms_of(now));
             take_changes(now);
         }
-        for (const MemberId id : std::exchange(catching_up_, {})) look_at(now, id);
+        // After the return of a rack, the history gets its instances over some seconds.
+        constexpr std::size_t kLooksMax = 50;
+        for (std::size_t looks = 0; const MemberId id : std::exchange(catching_up_, {})) {
+            if (chronicle_.is_catching_up(ms_of(now), id) || ++looks > kLooksMax) {
+                catching_up_.insert(id);
+            } else {
+                look_at(now, id);
+            }
+        }
         take_changes(now);
         if (std::exchange(are_dismissals_old_, false)) follow_dismissals(moment);
     }

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,7 @@
 #include "base/outbox.hpp"
 #include "service/registry.hpp"
 #include "status/alerts.hpp"
+#include "status/census.hpp"
 #include "status/chronicle.hpp"
 #include "status/clerk.hpp"
 #include "status/history.hpp"
@@ -89,7 +91,8 @@ public:
     void saved(Instant now, bool is_written);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
 
-    /// Costs about a microsecond for each instance, if something has changed since the last call.
+    /// If something has changed since the last call, it costs about a microsecond for each service
+    /// and for each instance that is not calm (Census).
     [[nodiscard]] const control::StatusView& view(Instant now);
     /// Somebody reads the status. For service::Catalogue::kReaderLife, this host then probes the
     /// instances of silent daemons itself, because only its own evidence keeps them from paging.
@@ -98,6 +101,10 @@ public:
     /// Names what crowds the history from this host. The other hosts learn it as any condition.
     void add_conditions(Instant now, std::vector<control::Condition>& found) const;
     [[nodiscard]] const History& history() const { return history_; }
+    /// All that the view is made from. The instances of the service `named` do not count as calm.
+    [[nodiscard]] Overview overview(Instant now, const std::string& named = {}) const;
+    /// The overview has all hosts, and follows their changes.
+    [[nodiscard]] bool is_following() const { return is_settled_; }
     void check_invariants() const;
 
 private:
@@ -105,10 +112,13 @@ private:
         return registry_.time().ms_of(instant);
     }
     [[nodiscard]] std::optional<HostView> host_of(MemberId id) const;
-    /// With the conditions and dismissals of this host as they are now. Only this host while the
-    /// overlay does not run.
-    [[nodiscard]] std::vector<HostView> hosts() const;
-    [[nodiscard]] Overview overview(Instant now) const;
+    /// Those that are listed or have the service `named`, with the conditions and dismissals of
+    /// this host as they are now. Only this host while the overlay does not run.
+    [[nodiscard]] std::vector<HostView> hosts(const std::string& named = {}) const;
+    void count_all();
+    [[nodiscard]] std::multiset<std::string> first_calm_names() const;
+    /// Derives from the overview what the next ticks need.
+    void note_troubles(Instant now, const Overview& all);
     void resume(Instant now, control::StatusView& first);
     /// Publishes the testimony of this host, as far as that of another does not stand.
     void testify(Instant now, const Tallies& tallies);
@@ -131,8 +141,11 @@ private:
     Alerts alerts_{registry_.time()};
     Incidents incidents_;
     Clerk clerk_;
+    std::unique_ptr<Census> census_;           ///< While `is_settled_`.
+    std::set<std::string> common_conditions_;  ///< See service::NoteWriter::set_conditions.
     std::vector<service::Testimony> testimonies_;
     std::set<service::Probes::Key> proven_;
+    bool is_cut_off_ = false;
     std::set<std::string> in_doubt_;  ///< The services with lost instances that may still work.
     Instant read_at_ = Instant::min();
     Instant caught_up_at_{};

@@ -166,7 +166,7 @@ TEST_F(Xds, names_choose_as_those_of_dns_do) {
         EXPECT_EQ(addresses(name), Texts{"10.0.0.3 80"}) << name;
     for (const char* name : {"", "web:80", "x.service.host-1.node"})
         EXPECT_EQ(addresses(name), Texts()) << name;
-    outlook.evidence[{services->instances[0].host_id, services->instances[0].id}] = {
+    outlook.evidence[services->find(services->instances[0].name).list->rows().at(0)->key()] = {
         .daemon = control::Evidence::Daemon::in_doubt};
     set_outlook(outlook);
     EXPECT_EQ(addresses("web"), ams);

@@ -2,42 +2,14 @@
 // program of its own, because it counts every allocation of its process.
 
 #include <cstdint>
-#include <cstdlib>
 #include <gtest/gtest.h>
-#include <new>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "allocation_count.hpp"
 #include "overlay/overlay.hpp"
 #include "overlay/testing.hpp"
-
-namespace {
-
-std::uint64_t allocation_count = 0;
-
-}  // namespace
-
-#ifdef GRAPEVINE_SANITIZED
-// The sanitizers have their own operator new, and call this function.
-extern "C" void __sanitizer_malloc_hook(const volatile void* /*memory*/, std::size_t /*size*/) {
-    ++allocation_count;
-}
-#else
-// Not inlined, or g++ takes `free` for a mismatch with `new`.
-[[gnu::noinline]] void* operator new(std::size_t size) {
-    ++allocation_count;
-    void* const memory = std::malloc(size);
-    if (memory == nullptr) std::abort();
-    return memory;
-}
-[[gnu::noinline]] void operator delete(void* memory) noexcept {
-    std::free(memory);
-}
-[[gnu::noinline]] void operator delete(void* memory, std::size_t /*size*/) noexcept {
-    std::free(memory);
-}
-#endif
 
 namespace grapevine::overlay::allocations_test {
 namespace {
@@ -106,19 +78,19 @@ private:
     /// One turn of a driver.
     void input(int host, auto give) {
         Overlay& overlay = wire_.at(host);
-        std::uint64_t before = allocation_count;
+        std::uint64_t before = allocation_count();
         give(overlay);
         while (auto action = overlay.poll()) {
             if (std::holds_alternative<Overlay::EventDelivered>(*action)) ++totals_.deliveries;
             auto* transmit = std::get_if<Overlay::Transmit>(&*action);
             if (transmit == nullptr) continue;
-            totals_.allocations += allocation_count - before;
+            totals_.allocations += allocation_count() - before;
             sent_.push_back({address_of(host), transmit->to, transmit->bytes});
-            before = allocation_count;
+            before = allocation_count();
             overlay.give_back(std::move(transmit->bytes));
         }
         EXPECT_NE(overlay.deadline(), kNever);
-        totals_.allocations += allocation_count - before;
+        totals_.allocations += allocation_count() - before;
     }
 
     testing::Wire wire_;

@@ -36,7 +36,8 @@ void check(service::Catalogue& catalogue) {
         count += list->rows().size();
     }
     expect(count == catalogue.size());
-    for (const service::HostFacts& host : catalogue.lists().facts()) count -= host.instances.size();
+    for (const auto& [id, host] : catalogue.host_table().records())
+        count -= catalogue.lists().merged(*catalogue.host_table().facts_of(id)).instances.size();
     expect(count == 0);
 }
 

@@ -142,6 +142,30 @@ class Silence(Hosts):
         new.start()
         self.becomes(lambda: dns(new), ["192.0.2.1"])
 
+    def test_a_host_among_its_own_seeds_denies_no_service_until_it_has_joined(self):
+        self.serve(self.start(1))
+        new = self.start(2, "--seed", "192.0.2.2:9471", rule=NO_GOSSIP)
+        self.ask(new, "service", "register", "own", "--port", "80")
+        # It may be the first host, so it answers for everything else.
+        self.assertEqual(consul(new, "kv/none"), 404)
+        self.assertEqual((dns(new), consul(new, "health/service/web?passing")), ("SERVFAIL", 500))
+        self.assertIn("has not joined", new.run("service", "show", "web")[2])
+        self.assertIn("SERVFAIL", output(new, "dig", "@127.0.0.1", "-p", "8600",
+                                         "h1.node.grapevine.internal"))
+        self.becomes(lambda: dns(new, "own"), ["192.0.2.2"])
+        self.ask(new, "service", "deregister", "own")
+        self.becomes(lambda: consul(new, "health/service/own"), [])
+
+        new.machine.shell("nft flush ruleset")
+        self.becomes(lambda: (dns(new), dns(new, "none")), (["192.0.2.1"], "NXDOMAIN"))
+
+    def test_the_first_host_denies_services_once_another_has_joined_it(self):
+        # A closed port proves nothing: the daemons of hosts that are no seeds may run.
+        first = self.start(1, "--seed", "127.0.0.1:9")
+        self.assertEqual(consul(first, "health/service/web"), 500)
+        self.start(2)
+        self.becomes(lambda: dns(first), "NXDOMAIN")
+
     def test_a_template_fails_open_without_what_is_drained(self):
         one, two = self.group(2)
         rendered = self.render(one, ", choose = true, fail_open = true")

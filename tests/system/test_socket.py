@@ -20,6 +20,7 @@ import time
 from daemons import BINARY, PATIENCE, environment, run
 from harness import Agent, agents, check, end, main, skip, tell, wait_until
 
+OVERLAY = ("--overlay", "demo", "--bind", "127.0.0.1:0")
 WAITING = 5000
 BYTES_PER_WAITING_MAX = 30_000
 # Any that no user of this host has; nothing is made for them.
@@ -59,7 +60,7 @@ def ask(path, method, target, body=None, user=None, groups=()):
 
 
 def test_the_user_of_the_daemon_needs_no_token():
-    with agents({"d1": ["--overlay", "demo"]}) as daemons:
+    with agents({"d1": OVERLAY}) as daemons:
         d1 = daemons["d1"]
         path = pathlib.Path(d1.run_file["socket"])
         check(path == d1.state / "api.sock", "the socket is in the state folder", path)
@@ -103,7 +104,7 @@ def test_the_members_of_a_group_may_read_and_publish():
             made.mkdir(parents=True)
         for shared in (folder, path.parent, state.parent, state):
             shared.chmod(0o755)
-        d1 = Agent("--overlay", "demo", "--http-socket", path, "--http-socket-group", GROUP,
+        d1 = Agent(*OVERLAY, "--http-socket", path, "--http-socket-group", GROUP,
                    folder=folder / "d1")
         try:
             d1.start()
@@ -164,7 +165,7 @@ def open_streams(agent, count):
 def test_thousands_wait_and_health_checks_are_answered():
     if raise_open_files() < WAITING + 1000:
         return skip(f"{WAITING} connections that wait", "the limit of open files is too low")
-    with agents({"d1": ["--overlay", "demo", "--http-connections-max", WAITING]}) as daemons:
+    with agents({"d1": [*OVERLAY, "--http-connections-max", WAITING]}) as daemons:
         d1 = daemons["d1"]
         before, begun = d1.resident_bytes(), time.monotonic()
         streams = open_streams(d1, WAITING)

@@ -136,6 +136,7 @@ def test_hosts_and_services_are_expected_through_a_power_cut_until_they_are_reti
         all_list([one, two], "member:idle", "short:web")
         for names in (["idle", "wep"], ["two"], ["idle"] * 1001):
             check(one.run("retire", *names)[0] != 0, f"{len(names)} wrong names are refused")
+        check("'two' is alive" in one.run("retire", "two")[2], "the refusal says why")
         check("idle" in one.ok("retire", "--dry-run", "i*"), "a dry run names the host")
         all_list([one], "member:idle", "short:web")
         one.ok("retire", "i*", "auto")

@@ -59,10 +59,12 @@ json::object stats_of(const Call& call, const control::ServiceHost& own) {
             ++checks[check.type];
         }
     }
-    for (const control::ServiceHost& host : call.lookup().hosts()) {
-        ++counts["members"];
-        if (!host.is_up) ++counts[host.is_listed() ? "failed" : "left"];
-    }
+    std::size_t& members = counts["members"];
+    call.lookup().visit_hosts([&](const control::HostBrief& host) {
+        if (!host.is_known) return;
+        ++members;
+        if (!host.is_up) ++counts[host.is_listed ? "failed" : "left"];
+    });
     const auto count = [&](const char* name) { return std::to_string(counts[name]); };
     json::object stats;
     stats["agent"] =
@@ -118,18 +120,21 @@ Attempt<void> show_version(const Call& call) {
 }
 
 Attempt<void> list_members(const Call& call) {
-    json::array members;
     if (GV_TRY(call.query.truth("wan"))) {
         // These are the servers, and each daemon names itself.
         control::ServiceHost own = GV_TRY(call.own_host());
         own.name += "." + call.datacenters.of(own);
-        members.push_back(member_of(call, own));
-    } else {
-        for (const auto& host : call.lookup().hosts()) {
-            if (call.datacenters.has(host)) members.push_back(member_of(call, host));
-        }
+        call.reply.document(json::array(1, json::value(member_of(call, own))));
+        return {};
     }
-    call.reply.document(std::move(members));
+    std::vector<MemberId> ids;
+    call.lookup().visit_hosts([&](const control::HostBrief& host) { ids.push_back(host.id); });
+    call.reply.list(*call.tasks.lock(),
+                    LongList::each_of(ids.size(), [kept = call.kept(), ids](std::size_t at) {
+                        const auto host = kept->lookup().host(ids[at]);
+                        const bool is_wanted = host && kept->datacenters.has(*host);
+                        return is_wanted ? text_of(member_of(*kept, *host)) : "";
+                    }));
     return {};
 }
 

@@ -9,9 +9,11 @@
 #include "api/auth/access.hpp"
 #include "api/consul/call.hpp"
 #include "api/consul/documents.hpp"
+#include "api/consul/route_pauses.hpp"
 #include "api/headers.hpp"
 #include "api/reading.hpp"
 #include "api/text.hpp"
+#include "base/lifetime.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
 #include "control/consul/flags.hpp"
@@ -95,8 +97,16 @@ struct Api::State {
         control::Registrar by;
         std::uint64_t index = 0;
         bool must_wait = false;
+        bool is_paused = false;  ///< See RoutePauses.
         Datacenters datacenters{};
         WriteLimits limits{};  ///< Only of writes, which never wait.
+    };
+
+    /// An answer, until it is sent.
+    struct Making {
+        std::vector<Pending> requests;
+        std::optional<std::uint64_t> first_step{};  ///< Of all tasks, if its route pauses.
+        bool is_done = false;
     };
 
     // -- One request --
@@ -185,18 +195,23 @@ struct Api::State {
         if (lookup.is_settled() && query.route->follows == Follows::events)
             events.catch_up(control.log(found.overlay), *found.services);
         found.index = index_of(query, lookup);
-        found.must_wait = now < pending.until && (has_answer(query, found) || !lookup.is_settled());
-        if (lookup.is_settled()) note_reader(pending, found, pending.until - now);
+        const bool is_current = has_answer(query, found);
+        found.is_paused = !is_current && query.is_blocking() && pauses.has(query.route);
+        found.must_wait =
+            now < pending.until && (is_current || found.is_paused || !lookup.is_settled());
+        const Duration waits = found.must_wait ? pending.until - now : Duration();
+        if (lookup.is_settled()) note_caller(pending, found, waits);
+        if (lookup.is_settled() && found.must_wait)
+            note_reader(pending, *found.services, is_current ? found.index : 0, waits);
         if (found.must_wait || lookup.is_settled()) return found;
         return fail(503, "the overlay has not started yet; ask again, or see 'grapevine info'");
     }
 
     static bool is_known_here(const Query& query, const control::ServiceLookup& lookup) {
         const Follows follows = query.route->follows;
-        if (!lookup.is_partial() || follows == Follows::nothing || follows == Follows::own_service)
-            return true;
-        return follows == Follows::service &&
-               std::ranges::any_of(spellings_of(lookup, query.argument),
+        if (follows == Follows::nothing || follows == Follows::own_service) return true;
+        if (follows != Follows::service) return !lookup.is_partial();
+        return std::ranges::any_of(spellings_of(lookup, query.argument),
                                    [&](const std::string& name) { return lookup.knows(name); });
     }
 
@@ -213,25 +228,33 @@ struct Api::State {
         return query.is_prefix() && KeyIndexes::is_of_empty_prefix(query.index);
     }
 
-    /// It has the present list already, or gets it now.
-    static void note_reader(const Pending& pending, const Situation& found, Duration waits) {
+    /// `index`: of the list that the client has; 0 if that is not the present one.
+    static void note_reader(const Pending& pending, control::Services& services,
+                            std::uint64_t index, Duration waits = {}) {
         const Query& query = pending.query;
         const Follows follows = query.route->follows;
         if (!pending.sender.reader || (follows != Follows::service && follows != Follows::all))
             return;
-        const std::vector<std::string> names =
-            follows == Follows::service ? spellings_of(found.services->lookup(), query.argument)
-                                        : std::vector<std::string>{"*"};
+        const std::vector<std::string> names = follows == Follows::service
+                                                   ? spellings_of(services.lookup(), query.argument)
+                                                   : std::vector<std::string>{"*"};
         for (const std::string& name : names) {
-            found.services->readers().note(
+            services.readers().note(
                 {query.index == 0 ? control::ReaderKind::poller : control::ReaderKind::query,
-                 *pending.sender.reader, name, found.index, found.must_wait ? waits : Duration()});
-            // Discovery for monitoring, such as that of Prometheus, reads failing instances too.
-            if (follows != Follows::service || !query.truth("passing").value_or(false)) continue;
+                 *pending.sender.reader, name, index, waits});
+        }
+    }
+
+    static void note_caller(const Pending& pending, const Situation& found, Duration waits) {
+        const Query& query = pending.query;
+        // Discovery for monitoring, such as that of Prometheus, reads failing instances too.
+        if (!pending.sender.reader || query.route->follows != Follows::service ||
+            !query.truth("passing").value_or(false))
+            return;
+        for (const std::string& name : spellings_of(found.services->lookup(), query.argument)) {
             found.services->readers().note_caller(
                 name, {query.values("tag"), !found.datacenters.asked.empty()},
-                query.index == 0 ? control::Asking::once : control::Asking::standing,
-                found.must_wait ? waits : Duration());
+                query.index == 0 ? control::Asking::once : control::Asking::standing, waits);
         }
     }
 
@@ -298,7 +321,9 @@ struct Api::State {
                              audit_caller(request, known));
         }
         if (!found.must_wait) {
-            answer(pending.query, request.body, found, {pending.exchange});
+            std::vector<Pending> one;
+            one.push_back(std::move(pending));
+            answer(std::move(one), request.body, found);
             return std::nullopt;
         }
         if (waiting.size() < options.waiting_max) return park(std::move(pending), found);
@@ -308,15 +333,47 @@ struct Api::State {
                         waiting.size()));
     }
 
-    void answer(const Query& query, const std::string& body, const Situation& found,
-                const Exchanges& exchanges) {
+    /// `requests` have the same subject.
+    void answer(std::vector<Pending> requests, const std::string& body, const Situation& found) {
+        Exchanges exchanges;
+        for (Pending& each : requests) exchanges.push_back(std::move(each.exchange));
+        const auto making = std::make_shared<Making>(Making{std::move(requests)});
+        const Query& query = making->requests.front().query;
         Reply reply = reply_to(exchanges, found.index);
         // Each daemon answers from its own copy, which is kept up to date.
         if (query.has("cached")) reply.headers = {{"x-cache", "HIT"}, {"age", "0"}};
-        const auto handled =
-            query.route->handler({query, body, control, found.overlay, found.services, keys, events,
-                                  found.by, found.limits, found.index, reply, found.datacenters});
+        const Follows follows = query.route->follows;
+        const bool is_about_all = follows >= Follows::hosts && follows <= Follows::all;
+        if (is_about_all || follows == Follows::service) {
+            const auto made = lifetime.guard(
+                [this, making, found](int status) { end_making(*making, found, status); });
+            reply.deliver = [deliver = reply.deliver, made](Response response) {
+                const int status = response.status;
+                deliver(std::move(response));
+                made(status);
+            };
+        }
+        const auto handled = query.route->handler(
+            {query, body, control, found.overlay, found.services, keys, events, found.by,
+             found.limits, found.index, reply, found.datacenters, tasks});
         if (!handled) reply.refuse(handled.error());
+        if (making->is_done) return;
+        // A drain must wait for a list that is still being made.
+        for (const Pending& each : making->requests)
+            note_reader(each, *found.services, 0, query.is_blocking() ? query.wait : Duration());
+        if (!is_about_all) return;
+        making->first_step = tasks->steps();
+        pauses.begin(query.route);
+    }
+
+    void end_making(Making& making, const Situation& found, int status) {
+        making.is_done = true;
+        // After a refusal, a client keeps its old list.
+        for (const Pending& each : making.requests)
+            note_reader(each, *found.services, status == 200 ? found.index : 0);
+        if (!making.first_step) return;
+        pauses.end(making.requests.front().query.route, tasks->steps() - *making.first_step);
+        options.on_due();
     }
 
     void refuse(const std::shared_ptr<Exchange>& exchange, const Failure& failure) {
@@ -344,6 +401,7 @@ struct Api::State {
 
     Ticket park(Pending pending, const Situation& found) {
         const Ticket ticket = ++last_ticket;
+        if (found.is_paused) paused.insert(ticket);
         subscribe(ticket, pending, found);
         deadlines.emplace(pending.until, ticket);
         waiting.emplace(ticket, std::move(pending));
@@ -370,6 +428,9 @@ struct Api::State {
         deadlines.erase({pending.until, ticket});
         waiting_for_keys.erase(ticket);
         woken.erase(ticket);
+        // Otherwise drains would wait for a client that has gone.
+        if (const auto services = followed_services.lock(); paused.erase(ticket) > 0 && services)
+            note_reader(pending, *services, 0);
         return pending;
     }
 
@@ -432,15 +493,16 @@ struct Api::State {
         for (auto each = deadlines.begin(); each != deadlines.end() && each->first <= now; ++each) {
             woken.insert(each->second);
         }
+        if (pauses.advance(now)) woken.merge(std::exchange(paused, {}));
         // A thousand clients that wait for the same thing cost one answer.
         struct Group {
-            Query query;
+            std::vector<Pending> requests;
             Situation found;
-            Exchanges exchanges;
         };
         std::map<std::string, Group> groups;
         for (const Ticket ticket : std::exchange(woken, {})) {
             auto found = look(now, waiting.at(ticket));
+            if (found && found->is_paused) paused.insert(ticket);
             if (found && found->must_wait) continue;
             Pending pending = take(ticket);
             if (!found) {
@@ -448,12 +510,10 @@ struct Api::State {
                 continue;
             }
             Group& group = groups[pending.query.subject()];
-            group.query = std::move(pending.query);
             group.found = *std::move(found);
-            group.exchanges.push_back(std::move(pending.exchange));
+            group.requests.push_back(std::move(pending));
         }
-        for (const auto& [subject, group] : groups)
-            answer(group.query, {}, group.found, group.exchanges);
+        for (auto& [subject, group] : groups) answer(std::move(group.requests), {}, group.found);
     }
 
     control::Control& control;
@@ -470,12 +530,18 @@ struct Api::State {
     std::set<std::pair<Instant, Ticket>> deadlines{};
     std::set<Ticket> waiting_for_keys{};
     std::set<Ticket> woken{};
+    RoutePauses pauses{};
+    std::set<Ticket> paused{};  ///< They would have been answered without a pause.
 
     // Weak, so that they end with their overlay.
     std::weak_ptr<control::Services> followed_services{};
     std::weak_ptr<control::Log> followed_log{};
     std::shared_ptr<void> services_subscription{};
     std::shared_ptr<void> log_subscription{};
+
+    std::shared_ptr<control::LongTasks> tasks =
+        std::make_shared<control::LongTasks>(options.defer, kLongAnswersMax);
+    Lifetime lifetime{};
 };
 
 Api::Api(control::Control& control, const TokenBook& tokens, Options options)
@@ -502,7 +568,8 @@ void Api::advance(Instant now) {
 
 Instant Api::deadline() const {
     if (!state_->woken.empty()) return Instant();
-    return state_->deadlines.empty() ? kNever : state_->deadlines.begin()->first;
+    return std::min(state_->pauses.deadline(),
+                    state_->deadlines.empty() ? kNever : state_->deadlines.begin()->first);
 }
 
 void Api::close() {

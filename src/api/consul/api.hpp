@@ -30,6 +30,8 @@ struct Options {
     WallTime started;
     std::uint64_t seed = 0;
     AuditLog::Sink audit{};
+    /// Runs a step of a long answer in a later turn of the thread.
+    std::function<void(std::function<void()>)> defer = [](const auto& step) { step(); };
 };
 
 struct Counters {
@@ -47,6 +49,9 @@ struct Counters {
 /// and a random sixteenth more. It costs no work meanwhile. Any other index is answered at once: it
 /// is old, or that of another daemon. Reads also wait until the daemon has settled after its start.
 /// Rights are checked again before the answer.
+///
+/// An answer about all hosts is made in steps. Blocking queries of its route wait until it is made,
+/// and then for ten times as long as it has taken, at most for a second.
 ///
 /// One thread; no sockets and no clock. `control` and `tokens` must outlive it.
 class Api {

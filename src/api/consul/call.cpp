@@ -234,6 +234,26 @@ Attempt<control::ServiceHost> Call::own_host() const {
     return fail(503, "this daemon is not a member of the overlay now; ask again in a moment");
 }
 
+std::shared_ptr<const Call> Call::kept() const {
+    struct Kept {
+        explicit Kept(const Call& from)
+            : query(from.query),
+              overlay(from.overlay),
+              by(from.by),
+              call{query,       body, from.control, overlay,    from.services, from.keys,
+                   from.events, by,   limits,       from.index, from.reply,    from.datacenters,
+                   from.tasks} {}
+        Query query;
+        std::string body;
+        std::string overlay;
+        control::Registrar by;
+        WriteLimits limits;
+        Call call;
+    };
+    const auto copy = std::make_shared<const Kept>(*this);
+    return {copy, &copy->call};
+}
+
 // -- Answers --
 
 // No part of a target can have a line feed.
@@ -269,6 +289,12 @@ void Reply::document(const json::value& value, int status) const {
 
 void Reply::shared(std::shared_ptr<const std::string> json) const {
     send({200, {{"content-type", "application/json"}}, {}, std::move(json)});
+}
+
+void Reply::list(control::LongTasks& tasks, LongList::Fill fill) const {
+    LongList::make(tasks, "[", "]", std::move(fill), [reply = *this](Outcome<LongList::Text> made) {
+        made ? reply.shared(*std::move(made)) : reply.refuse(made.error());
+    });
 }
 
 void Reply::text(std::string body, int status) const {

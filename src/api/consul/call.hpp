@@ -15,6 +15,7 @@
 #include "api/consul/key_indexes.hpp"
 #include "api/consul/recent_events.hpp"
 #include "api/http.hpp"
+#include "api/json/long_list.hpp"
 #include "control/choice/choice.hpp"
 #include "control/control.hpp"
 #include "control/services_lookup.hpp"
@@ -100,6 +101,8 @@ struct Reply {
     void document(const json::value& value, int status = 200) const;
     /// JSON that other requests get too.
     void shared(std::shared_ptr<const std::string> json) const;
+    /// The same with a LongList of entries in brackets.
+    void list(control::LongTasks& tasks, LongList::Fill fill) const;
     void text(std::string body, int status = 200) const;
     void refuse(const Failure& failure) const;
     /// An empty answer, or the refusal.
@@ -146,6 +149,10 @@ struct Call {
     std::uint64_t index = 0;  ///< Of the answer.
     Reply reply;
     Datacenters datacenters{};
+    std::weak_ptr<control::LongTasks> tasks{};  ///< They end with the API.
+
+    /// A copy for the later steps of an answer, which must run as one of `tasks`.
+    [[nodiscard]] std::shared_ptr<const Call> kept() const;
 };
 
 }  // namespace grapevine::api::consul

@@ -6,6 +6,10 @@
 
 #include "api/consul/call.hpp"
 #include "api/consul/documents.hpp"
+#include "api/consul/entries.hpp"
+#include "api/consul/offers.hpp"
+#include "api/host_walk.hpp"
+#include "api/row_texts.hpp"
 #include "api/text.hpp"
 #include "base/text.hpp"
 
@@ -15,6 +19,7 @@ namespace {
 using control::ServiceHost;
 using control::ServiceInstance;
 using control::ServiceRow;
+using Progress = LongList::Progress;
 
 /// Whether it is listed, and has the labels that `node-meta=KEY:VALUE` asks for.
 bool is_wanted(const ServiceHost& host, const std::vector<std::string>& node_meta) {
@@ -31,71 +36,6 @@ std::optional<Documents> documents_of(const Call& call, std::optional<ServiceHos
         return std::nullopt;
     return Documents{*host, call.datacenters.of(*host), call.index};
 }
-
-void visit_hosts(const Call& call, const std::function<void(const Documents&)>& visit) {
-    for (ServiceHost& host : call.lookup().hosts()) {
-        if (const auto documents = documents_of(call, std::move(host))) visit(*documents);
-    }
-}
-
-/// The entries of an answer that pass its filter, by the name of their host or by its distance.
-class Entries {
-public:
-    explicit Entries(const Call& call) : call_(call) {}
-
-    void add(const ServiceHost& host, json::value entry) {
-        if (!call_.query.filter.keeps(entry)) return;
-        OfHost& of_host = by_name_[host.name];
-        of_host.id = host.id;
-        of_host.entries.push_back(std::move(entry));
-    }
-
-    Attempt<void> reply() {
-        const std::string near = call_.query.value("near");
-        const bool is_us = near == "_agent" || near == "_ip";
-        // Consul does not sort for a node that it does not know.
-        if (near.empty() || (!is_us && !call_.lookup().host_named(near))) {
-            call_.reply.document(sorted(by_name_, {}));
-            return {};
-        }
-        if (!is_us && near != GV_TRY(call_.own_host()).name) {
-            return unsupported("near= with another host",
-                               "a daemon sorts by its own round trips; use near=_agent");
-        }
-        call_.control.on(call_.overlay, control::kListMembers,
-                         [reply = call_.reply,
-                          by_name = std::move(by_name_)](const Outcome<Members>& members) mutable {
-                             if (!members) return reply.refuse(members.error());
-                             reply.document(sorted(by_name, *members));
-                         });
-        return {};
-    }
-
-private:
-    struct OfHost {
-        std::string id;
-        json::array entries;
-    };
-    using Members = std::vector<control::MemberView>;
-
-    /// Hosts without a known distance come last.
-    static json::array sorted(std::map<std::string, OfHost>& by_name, const Members& members) {
-        std::map<std::string, std::optional<std::int64_t>> rtt_us;
-        for (const auto& member : members)
-            rtt_us[control::id_text(member.id)] = member.is_self ? -1 : member.rtt_us;
-        std::multimap<std::int64_t, OfHost*> by_distance;
-        for (auto& [name, host] : by_name)
-            by_distance.emplace(rtt_us[host.id].value_or(INT64_MAX), &host);
-        json::array all;
-        for (const auto& [distance, host] : by_distance) {
-            for (json::value& entry : host->entries) all.push_back(std::move(entry));
-        }
-        return all;
-    }
-
-    const Call& call_;
-    std::map<std::string, OfHost> by_name_;
-};
 
 // -- One service --
 
@@ -122,7 +62,7 @@ std::shared_ptr<const ServiceRow> daemon_row(const Call& call, const ServiceHost
 }
 
 control::ServiceRows rows_on(const Call& call, const ServiceHost& host, const ServiceHost& own) {
-    control::ServiceRows rows = call.lookup().find_on(host.id);
+    control::ServiceRows rows = call.lookup().find_on(host.member());
     const auto has_its_id = [](const auto& row) { return row->instance.id == kDaemonService; };
     if (host.id == own.id && std::ranges::none_of(rows, has_its_id))
         rows.push_back(daemon_row(call, own));
@@ -180,51 +120,20 @@ std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outl
     return control::Choice(outlook, policy, std::move(rows)).used();
 }
 
-bool may_differ_from_its_checks(const Call& call, const control::ServiceList& list) {
-    return list.has_fallbacks() || call.lookup().is_probing(list.name()) ||
-           std::ranges::any_of(list.rows(),
-                               [](const auto& row) { return row->instance.is_unwatched; });
-}
-
-/// For clients such as Traefik and Fabio, which read all instances and go by their checks.
-/// `chosen`: what this host would use.
-control::ServiceRows with_stand_ins(const control::Outlook& outlook,
-                                    const control::ServiceList& list,
-                                    std::vector<const ServiceRow*> chosen) {
-    std::ranges::sort(chosen);
-    control::ServiceRows rows = list.rows();
-    for (auto& row : rows) {
-        if (std::ranges::binary_search(chosen, row->stand_in.get())) row = row->stand_in;
-    }
-    // Its probes from here fail, but its checks still say that it passes.
-    std::erase_if(rows, [&](const auto& row) {
-        const control::Rank rank = rank_of(outlook.evidence_of(*row));
-        return row->instance.is_available && rank > control::Rank::reserve &&
-               rank != control::Rank::unverified && !std::ranges::binary_search(chosen, row.get());
-    });
-    return rows;
-}
-
-/// The same for a route whose filters are not about whole instances.
-control::ServiceRows with_stand_ins(const control::Outlook& outlook,
-                                    const control::ServiceList& list) {
-    std::vector<const ServiceRow*> rows;
-    rows.reserve(list.rows().size());
-    for (const auto& row : list.rows()) rows.push_back(row.get());
-    return with_stand_ins(outlook, list, control::Choice(outlook, outlook.policy, rows).used());
+ServiceRow::Form kept_as(Describe form) {
+    return form == &Documents::health_entries   ? ServiceRow::Form::consul_health
+           : form == &Documents::service_checks ? ServiceRow::Form::consul_check
+                                                : ServiceRow::Form::consul_catalog;
 }
 
 /// Each row keeps its part of the text for the next reader.
 std::string text_of_rows(const Call& call, Describe form,
                          const std::vector<const ServiceRow*>& rows) {
-    const auto kept_as = form == &Documents::health_entries   ? ServiceRow::Form::consul_health
-                         : form == &Documents::service_checks ? ServiceRow::Form::consul_check
-                                                              : ServiceRow::Form::consul_catalog;
     std::vector<std::string_view> parts;
     std::size_t size = 2;
     for (const ServiceRow* row : rows) {
         const std::string_view list =
-            row->text(kept_as, [&] { return text_of(entries_of(call, form, *row)); });
+            row->text(kept_as(form), [&] { return text_of(entries_of(call, form, *row)); });
         if (list == "[]") continue;
         parts.push_back(list.substr(1, list.size() - 2));
         size += list.size();
@@ -236,6 +145,24 @@ std::string text_of_rows(const Call& call, Describe form,
     return body;
 }
 
+/// `rows` belong to the list of `view`.
+void reply_shared(const Call& call, Describe form, const control::ServiceView& view,
+                  const std::function<std::vector<const ServiceRow*>()>& rows) {
+    const auto answer = [form, view](const Call& asked, const auto& wanted) {
+        asked.reply.shared(view.list->answer(view.now, asked.query.subject(),
+                                             [&] { return text_of_rows(asked, form, wanted()); }));
+    };
+    if (!lacks_many_texts(*view.list, kept_as(form))) return answer(call, rows);
+    const auto kept = call.kept();
+    const std::vector<const ServiceRow*> wanted = rows();
+    make_row_texts(
+        *call.tasks.lock(), wanted, kept_as(form),
+        [kept, form](const ServiceRow& row) { return text_of(entries_of(*kept, form, row)); },
+        [kept, answer, wanted](const Outcome<void>& made) {
+            made ? answer(*kept, [&] { return wanted; }) : kept->reply.refuse(made.error());
+        });
+}
+
 Attempt<void> list_instances(const Call& call, Describe form) {
     const bool must_pass =
         form == &Documents::health_entries && GV_TRY(call.query.truth("passing"));
@@ -244,16 +171,11 @@ Attempt<void> list_instances(const Call& call, Describe form) {
     // A filter of checks can leave out a part of a row.
     const bool is_shared = names.size() == 1 && !is_daemon && call.query.value("near").empty() &&
                            (form != &Documents::service_checks || !call.query.has("filter"));
-    Entries entries(call);
-    const auto add = [&](const std::vector<const ServiceRow*>& rows) {
-        for (const ServiceRow* row : rows) {
-            for (json::value& entry : entries_of(call, form, *row))
-                entries.add(*row->host, std::move(entry));
-        }
-    };
+    std::vector<std::shared_ptr<const void>> owners;
+    std::vector<const ServiceRow*> all;
     for (const std::string& name : names) {
         control::ServiceView view = call.services->find(name);
-        const bool chooses = must_pass || may_differ_from_its_checks(call, *view.list);
+        const bool chooses = must_pass || may_differ_from_its_checks(call.lookup(), *view.list);
         const auto outlook = chooses ? call.services->outlook(name) : nullptr;
         if (chooses) view = call.services->find(name);  // Its index may have risen.
         const auto rows = [&] {
@@ -268,17 +190,26 @@ Attempt<void> list_instances(const Call& call, Describe form) {
         if (call.lookup().is_partial() && rows().empty())
             return fail(500, describe(control::partial_view()));
         if (is_shared) {
-            call.reply.shared(view.list->answer(view.now, call.query.subject(),
-                                                [&] { return text_of_rows(call, form, rows()); }));
+            reply_shared(call, form, view, rows);
             return {};
         }
-        add(rows());
+        owners.push_back(view.list);
+        std::ranges::copy(rows(), std::back_inserter(all));
     }
     if (is_daemon) {
         const control::ServiceRows own{daemon_row(call, GV_TRY(call.own_host()))};
-        add(wanted_rows(call, own, form));
+        owners.push_back(own.front());
+        std::ranges::copy(wanted_rows(call, own, form), std::back_inserter(all));
     }
-    return entries.reply();
+    return Entries::reply(call, [form, owners, all, next = std::size_t{0}](
+                                    const Call& asked, Entries& entries) mutable {
+        for (const std::size_t end = std::min(all.size(), next + kStepEntries); next < end;
+             ++next) {
+            for (const json::value& entry : entries_of(asked, form, *all[next]))
+                entries.add(*all[next]->host, entry);
+        }
+        return next == all.size() ? Progress::done : Progress::more;
+    });
 }
 
 template <Describe Form>
@@ -289,40 +220,90 @@ constexpr Route instances_route(std::string_view path) {
 
 // -- All services and hosts --
 
-Attempt<void> list_services(const Call& call) {
-    const bool has_filter = call.query.has("filter");
-    const ServiceHost own = GV_TRY(call.own_host());
+/// The services of an answer, each with its tags in the order in which they were added.
+class ServiceTags {
+public:
+    void add(const std::string& name, const std::vector<std::string>& tags) {
+        Tags& known = by_name_[name];
+        for (const std::string& tag : tags) {
+            if (known.seen.insert(tag).second) known.ordered.emplace_back(tag);
+        }
+    }
+    [[nodiscard]] json::object take() {
+        json::object services(by_name_.size());
+        for (auto& [name, tags] : by_name_) services[name] = std::move(tags.ordered);
+        return services;
+    }
+
+private:
     struct Tags {
         std::set<std::string> seen;
         json::array ordered;
     };
-    std::map<std::string, Tags> by_name;
-    const std::vector<std::string> node_meta = call.query.values("node-meta");
-    for (const ServiceHost& host : call.lookup().hosts()) {
-        if (!is_wanted(host, node_meta)) continue;
-        const Documents documents{host, call.datacenters.of(host), call.index};
-        for (const auto& row : rows_on(call, host, own)) {
-            if (!call.datacenters.has(host) && !row->instance.is_external) continue;
-            if (has_filter && !call.query.filter.keeps(documents.catalog_entries(*row).front()))
-                continue;
-            Tags& tags = by_name[row->instance.name];
-            for (const std::string& tag :
-                 row->consul ? row->consul->given.tags : row->instance.tags) {
-                if (tags.seen.insert(tag).second) tags.ordered.emplace_back(tag);
-            }
-        }
+    std::map<std::string, Tags> by_name_;
+};
+
+/// Returns the number of the host's instances.
+std::size_t add_services_on(const Call& call, MemberId id, const ServiceHost& own,
+                            ServiceTags& found) {
+    const auto host = call.lookup().host(id);
+    if (!host || !is_wanted(*host, call.query.values("node-meta"))) return 0;
+    const bool has_filter = call.query.has("filter");
+    const Documents documents{*host, call.datacenters.of(*host), call.index};
+    const control::ServiceRows rows = rows_on(call, *host, own);
+    for (const auto& row : rows) {
+        if (!call.datacenters.has(*host) && !row->instance.is_external) continue;
+        if (has_filter && !call.query.filter.keeps(documents.catalog_entries(*row).front()))
+            continue;
+        found.add(row->instance.name, row->consul ? row->consul->given.tags : row->instance.tags);
     }
-    json::object services;
-    for (auto& [name, tags] : by_name) services[name] = std::move(tags.ordered);
+    return rows.size();
+}
+
+/// The catalogue has counted these already.
+void list_all_services(const Call& call, const ServiceHost& own) {
+    std::vector<control::ListedService> all = call.lookup().listed_services();
+    const control::ServiceRows own_rows = rows_on(call, own, own);
+    const auto place =
+        std::ranges::lower_bound(all, kDaemonService, {}, &control::ListedService::name);
+    const bool has_daemon = std::ranges::any_of(
+        own_rows, [](const auto& row) { return row->instance.name == kDaemonService; });
+    if (has_daemon && (place == all.end() || place->name != kDaemonService))
+        all.insert(place, {std::string(kDaemonService), {}});
+    json::object services(all.size());
+    for (const auto& [name, tags] : all) services[name] = json::array(tags.begin(), tags.end());
     call.reply.document(std::move(services));
+}
+
+Attempt<void> list_services(const Call& call) {
+    const ServiceHost own = GV_TRY(call.own_host());
+    if (call.query.value("filter").empty() && call.query.values("node-meta").empty() &&
+        call.datacenters.asked.empty()) {
+        list_all_services(call, own);
+        return {};
+    }
+    const auto kept = call.kept();
+    const auto found = std::make_shared<ServiceTags>();
+    call.tasks.lock()->run(
+        [kept, own, found, walk = HostWalk(call.services)]() mutable {
+            return walk.step([&](MemberId id) { return add_services_on(*kept, id, own, *found); });
+        },
+        [kept, found](const Outcome<void>& made) {
+            made ? kept->reply.document(found->take()) : kept->reply.refuse(made.error());
+        });
     return {};
 }
 
 Attempt<void> list_nodes(const Call& call) {
-    Entries entries(call);
-    visit_hosts(call,
-                [&](const Documents& documents) { entries.add(documents.host, documents.node()); });
-    return entries.reply();
+    return Entries::reply(
+        call, [walk = HostWalk(call.services)](const Call& asked, Entries& entries) mutable {
+            return walk.step([&](MemberId id) -> std::size_t {
+                entries.clear(id);
+                if (const auto documents = documents_of(asked, asked.lookup().host(id)))
+                    entries.add(documents->host, documents->node());
+                return 0;
+            });
+        });
 }
 
 /// Null for an unknown one, as in Consul. Its services are by id, or for node-services a list.
@@ -345,62 +326,50 @@ Attempt<void> show_node(const Call& call) {
     return {};
 }
 
-/// A host and its instances, as this host offers them.
-struct Offered {
-    std::optional<ServiceHost> host{};
-    std::map<std::string, std::shared_ptr<const ServiceRow>> rows{};  ///< By id.
-};
-
-/// By the id of the host. A host with an instance that is used passes serfHealth.
-std::map<std::string, Offered> offered_by_host(const Call& call) {
-    std::map<std::string, Offered> all;
-    for (const ServiceHost& host : call.lookup().hosts()) {
-        Offered& offered = all[host.id] = {host};
-        for (auto& row : call.lookup().find_on(host.id)) offered.rows[row->instance.id] = row;
-    }
-    for (const control::ServiceSummary& service : call.services->list()) {
-        if (!may_differ_from_its_checks(call, *call.services->find(service.name).list)) continue;
-        const auto outlook = call.services->outlook(service.name);
-        const auto list = call.services->find(service.name).list;
-        for (const auto& row : list->rows())
-            all[row->instance.host_id].rows.erase(row->instance.id);
-        for (auto& row : with_stand_ins(*outlook, *list)) {
-            Offered& offered = all[row->instance.host_id];
-            if (row->instance.is_available && row->host) offered.host = *row->host;
-            offered.rows[row->instance.id] = std::move(row);
+/// Those of one host that have this state. Returns the number of its instances.
+std::size_t add_checks(const Call& call, const Offers::OfHost& offered, std::string_view state,
+                       Entries& entries) {
+    const auto documents = documents_of(call, offered.host);
+    if (!documents) return offered.rows.size();
+    const auto add = [&](const std::vector<control::ListedCheck>& checks, const ServiceRow* row) {
+        for (const control::ListedCheck& check : checks) {
+            if (state == "any" || health_of(check.status) == state)
+                entries.add(documents->host, documents->check(check, row));
         }
-    }
-    return all;
-}
-
-/// `node`: only of the host with this id; empty: of all.
-Attempt<void> list_checks(const Call& call, std::string_view state, const std::string& node) {
-    Entries entries(call);
-    for (const auto& [id, offered] : offered_by_host(call)) {
-        const auto documents = documents_of(call, offered.host);
-        if (!documents || (!node.empty() && id != node)) continue;
-        const auto add = [&](json::array checks) {
-            for (json::value& check : checks) {
-                if (state == "any" || check.at("Status").get_string() == state)
-                    entries.add(documents->host, std::move(check));
-            }
-        };
-        add(documents->host_checks());
-        for (const auto& [unused, row] : offered.rows) add(documents->service_checks(*row));
-    }
-    return entries.reply();
+    };
+    add(documents->listed_host_checks(), nullptr);
+    for (const auto& row : offered.rows) add(documents->listed_checks(*row), row.get());
+    return offered.rows.size();
 }
 
 Attempt<void> list_node_checks(const Call& call) {
-    const auto host = call.lookup().host_named(call.query.argument);
-    return host ? list_checks(call, "any", host->id) : Entries(call).reply();
+    return Entries::reply(call, [](const Call& asked, Entries& entries) {
+        if (const auto host = asked.lookup().host_named(asked.query.argument))
+            add_checks(asked, Offers(asked.services).on(host->member()), "any", entries);
+        return Progress::done;
+    });
 }
 
 Attempt<void> list_state_checks(const Call& call) {
     constexpr std::string_view kStates[] = {"any",      "passing", "warning",
                                             "critical", "unknown", "maintenance"};
     GV_TRY_VOID(check_choice("state", call.query.argument, kStates));
-    return list_checks(call, call.query.argument, "");
+    return Entries::reply(call,
+                          [walk = HostWalk(call.services), offers = Offers(call.services)](
+                              const Call& asked, Entries& entries) mutable -> Outcome<Progress> {
+                              const auto visit = [&](MemberId id) {
+                                  entries.clear(id);
+                                  return add_checks(asked, offers.on(id), asked.query.argument,
+                                                    entries);
+                              };
+                              if (GV_TRY(walk.step(visit)) == Progress::more) return Progress::more;
+                              // An instance in reserve may be needed by now, because those on other
+                              // hosts have failed.
+                              const auto changed = offers.choose_again();
+                              for (const MemberId id : changed.value_or(std::set<MemberId>()))
+                                  walk.visit_again(id);
+                              return changed ? Progress::more : Progress::done;
+                          });
 }
 
 Attempt<void> list_datacenters(const Call& call) {

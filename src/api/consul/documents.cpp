@@ -229,20 +229,24 @@ json::object Documents::check(const ListedCheck& listed, const ServiceRow* row) 
     return check;
 }
 
-json::array Documents::host_checks() const {
-    json::array checks;
-    checks.push_back(check(
+std::vector<ListedCheck> Documents::listed_host_checks() const {
+    std::vector<ListedCheck> listed{
         {.id = "serfHealth",
          .title = "Serf Health Status",
          .status = host.is_up ? ServiceStatus::passing : ServiceStatus::critical,
-         .output = host.is_up ? "Agent alive and reachable" : "Agent not live or unreachable"},
-        nullptr));
-    if (host.drain) checks.push_back(check(maintenance_check("", *host.drain), nullptr));
-    for (const ListedCheck& listed : host.checks) checks.push_back(check(listed, nullptr));
+         .output = host.is_up ? "Agent alive and reachable" : "Agent not live or unreachable"}};
+    if (host.drain) listed.push_back(maintenance_check("", *host.drain));
+    listed.insert(listed.end(), host.checks.begin(), host.checks.end());
+    return listed;
+}
+
+json::array Documents::host_checks() const {
+    json::array checks;
+    for (const ListedCheck& each : listed_host_checks()) checks.push_back(check(each, nullptr));
     return checks;
 }
 
-json::array Documents::service_checks(const ServiceRow& row) const {
+std::vector<ListedCheck> Documents::listed_checks(const ServiceRow& row) const {
     const control::ServiceInstance& instance = row.instance;
     std::vector<ListedCheck> listed =
         row.consul ? row.consul->checks : std::vector{merged_check(instance, "service:")};
@@ -259,8 +263,12 @@ json::array Documents::service_checks(const ServiceRow& row) const {
         !host.is_up || host.drain || has_failing(host.checks) || has_failing(listed);
     if (!instance.is_available && !is_explained)
         listed.push_back(merged_check(instance, "_service_status:"));
+    return listed;
+}
+
+json::array Documents::service_checks(const ServiceRow& row) const {
     json::array checks;
-    for (const ListedCheck& each : listed) checks.push_back(check(each, &row));
+    for (const ListedCheck& each : listed_checks(row)) checks.push_back(check(each, &row));
     return checks;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "control/services_lookup.hpp"
 
@@ -43,7 +44,11 @@ struct Documents {
     [[nodiscard]] json::object check(const control::ListedCheck& listed,
                                      const control::ServiceRow* row) const;
     /// "serfHealth", then its maintenance and the checks that were registered for it.
+    [[nodiscard]] std::vector<control::ListedCheck> listed_host_checks() const;
     [[nodiscard]] json::array host_checks() const;
+    /// Those of `service_checks`.
+    [[nodiscard]] std::vector<control::ListedCheck> listed_checks(
+        const control::ServiceRow& row) const;
 
     // -- What the routes of one service have for each instance --
     /// A native registration has one check for all of its own: only their result is published.

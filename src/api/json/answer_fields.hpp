@@ -154,6 +154,15 @@ template <typename... Parts>
     return fields.text();
 }
 
+/// The same, but quicker, for an entry of a long list. Its `add_fields` must add no key twice.
+template <typename Entry>
+[[nodiscard]] std::string encode_entry(const Entry& entry) {
+    std::string line = "{";
+    AnswerFields fields(line);
+    add_fields(fields, entry);
+    return line += '}';
+}
+
 /// The schema of the fields that `add` adds.
 boost::json::object schema_from(Schemas& schemas, void (*add)(AnswerFields&));
 

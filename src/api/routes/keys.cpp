@@ -129,15 +129,17 @@ Outcome<void> check_spares_services(Service& service, const Call& call, std::str
     if (!kServiceKeyPrefix.starts_with(prefix) && !prefix.starts_with(kServiceKeyPrefix)) return {};
     const auto services = service.control().services(call.path_value("overlay"));
     if (!services) return {};  // The wipe itself says what is wrong with the overlay.
-    for (const control::ServiceHost& host : (*services)->lookup().hosts()) {
-        if (!host.is_up || !host.is_older) continue;
-        return refuse(Refusal::Code::conflict,
-                      fmt::format("the daemon of '{}' is older than 0.3.0, so its services would "
-                                  "leave all lists and not return",
-                                  host.name),
-                      "upgrade it first, or wipe only some keys: state:PREFIX", "part");
-    }
-    return {};
+    const control::ServiceLookup& lookup = (*services)->lookup();
+    std::optional<control::ServiceHost> older;
+    lookup.visit_hosts([&](const control::HostBrief& host) {
+        if (!older && host.is_up && host.is_older) older = lookup.host(host.id);
+    });
+    if (!older) return {};
+    return refuse(Refusal::Code::conflict,
+                  fmt::format("the daemon of '{}' is older than 0.3.0, so its services would "
+                              "leave all lists and not return",
+                              older->name),
+                  "upgrade it first, or wipe only some keys: state:PREFIX", "part");
 }
 
 void handle_wipe(Service& service, const CallPointer& call) {

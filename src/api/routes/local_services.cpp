@@ -354,7 +354,10 @@ void handle_show_own(Service& service, const CallPointer& call) {
     if (!services) return;
     const std::string& id = call->path_value("service");
     const auto host = call->query_value("host");
-    if (!host) return answer_own(call)(services->find_own(services->ids_of(id).front()));
+    if (!host) {
+        const auto own = services->find_own(services->ids_of(id).front());
+        return own ? answer_own(call)(own) : call->refuse(services->with_hint(own.error(), id));
+    }
     const ByteView payload = as_bytes(id);
     std::vector<std::string> filter{"name=" + *host};
     if (const auto host_id = call->query_value("host_id")) filter.push_back("id=" + *host_id);
@@ -397,7 +400,7 @@ void handle_hold(Service& service, const CallPointer& call) {
     if (!meant) return;
     const std::string& id = call->path_value("service");
     if (const auto known = meant->services->find_own(id); !known)
-        return call->refuse(known.error());
+        return call->refuse(meant->services->with_hint(known.error(), id));
     if (const auto room = service.check_room_for_stream(); !room) return call->refuse(room.error());
     const auto stream = std::make_shared<HoldStream>(call->path_value("overlay"),
                                                      call->caller.token_id(), call->start_events());

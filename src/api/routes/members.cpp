@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 #include <fmt/core.h>
+#include <numeric>
 #include <ranges>
 
 #include "api/asking.hpp"
@@ -192,25 +193,37 @@ Outcome<MemberFilter> parse_member_filter(const Call& call) {
     return filter;
 }
 
+/// The places of the members, because to move the members themselves would take milliseconds.
+std::vector<std::size_t> order_of(const std::vector<control::MemberView>& members,
+                                  const MemberFilter& filter) {
+    std::vector<std::size_t> order(members.size());
+    std::iota(order.begin(), order.end(), std::size_t{0});
+    std::ranges::sort(order, {}, [&](std::size_t at) {
+        const control::MemberView& member = members[at];
+        const std::int64_t rtt_us = member.is_self ? -1 : member.rtt_us.value_or(INT64_MAX);
+        return std::tuple(filter.is_by_rtt ? rtt_us : 0, std::string_view(member.name), member.id);
+    });
+    return order;
+}
+
 void handle_list_members(Service& service, const CallPointer& call) {
     auto filter = parse_member_filter(*call);
     if (!filter) return call->refuse(filter.error());
     using Members = std::vector<control::MemberView>;
     ask(service, call, control::kListMembers,
-        [filter = *std::move(filter)](const Call& asked, Members& members) {
+        [filter = *std::move(filter), call, weak = service.weak_from_this()](const Call&,
+                                                                             Members& members) {
+            const auto api = weak.lock();
+            if (!api) return call->refuse(control::overlay_ended());
             std::erase_if(
                 members, [&](const control::MemberView& member) { return !filter.passes(member); });
-            std::ranges::sort(members, {}, [](const control::MemberView& member) {
-                return std::tie(member.name, member.id);
-            });
-            if (filter.is_by_rtt) {
-                std::ranges::stable_sort(members, {}, [](const control::MemberView& member) {
-                    return member.is_self ? -1 : member.rtt_us.value_or(INT64_MAX);
-                });
-            }
             const std::size_t matched = members.size();
-            if (matched > filter.limit) members.resize(filter.limit);
-            asked.reply(encode(members, matched));
+            auto order = order_of(members, filter);
+            api->reply_list(call, R"({"members":[)", fmt::format(R"(],"matched":{}}})", matched),
+                            LongList::each_of(
+                                std::min(matched, filter.limit),
+                                [members = std::move(members), order = std::move(order)](
+                                    std::size_t at) { return encode_entry(members[order[at]]); }));
         });
 }
 

@@ -4,11 +4,14 @@
 #include <fmt/format.h>
 #include <map>
 #include <ranges>
+#include <set>
 
 #include "api/asking.hpp"
+#include "api/host_walk.hpp"
 #include "api/json/encode.hpp"
 #include "api/reading.hpp"
 #include "api/routes.hpp"
+#include "api/row_texts.hpp"
 #include "api/streams/list_read.hpp"
 #include "api/text.hpp"
 #include "base/nearest.hpp"
@@ -212,7 +215,7 @@ Lookup look_up(const InstanceFilter& filter, const control::ServiceList& list,
 std::string ageless_json(const ServiceInstance& instance) {
     // The quotes within a text are escaped, and metadata has only texts, so this is the field.
     constexpr std::string_view kAge = R"(,"status_age_ms":0)";
-    std::string json = encode(instance);
+    std::string json = encode_entry(instance);
     json.erase(json.find(kAge), kAge.size());
     json.pop_back();
     return json;
@@ -282,6 +285,18 @@ void answer_view(Service& service, const CallPointer& call, const InstanceFilter
     }));
 }
 
+void with_texts(Service& service, const CallPointer& call, const control::ServiceView& view,
+                std::function<void()> then) {
+    std::vector<const ServiceRow*> rows;
+    for (const auto& row : view.list->rows()) rows.push_back(row.get());
+    make_row_texts(
+        service.long_tasks(), std::move(rows), ServiceRow::Form::native,
+        [](const ServiceRow& row) { return ageless_json(row.instance); },
+        [call, view, then = std::move(then)](const Outcome<void>& made) {
+            made ? then() : call->refuse(made.error());
+        });
+}
+
 void handle_show_service(Service& service, const CallPointer& call) {
     const auto filter = read_filter(*call);
     if (!filter) return call->refuse(filter.error());
@@ -300,11 +315,16 @@ void handle_show_service(Service& service, const CallPointer& call) {
                look_up(filter, *services.find(name).list, outlook.get()).instances.size() >= *count;
     };
     const std::chrono::milliseconds timeout(wait->value_or(*after || *count ? kWaitDefaultMs : 0));
-    const auto note = [who = reader_of(*call), is_renderer = renderer_of(call->request).has_value(),
-                       name, filter = *filter, is_waiting = after->has_value()](
-                          control::Services& services, std::uint64_t index, Duration waits) {
+    const bool is_waiting = after->has_value();
+    const auto who = reader_of(*call);
+    const auto note_reader = [who, name, is_waiting](control::Services& services,
+                                                     std::uint64_t index, Duration waits) {
         const auto kind = is_waiting ? control::ReaderKind::query : control::ReaderKind::poller;
         if (who) services.readers().note({kind, *who, name, index, waits});
+    };
+    const auto note_caller = [who, is_renderer = renderer_of(call->request).has_value(), name,
+                              filter = *filter,
+                              is_waiting](control::Services& services, Duration waits) {
         if ((!who && !is_renderer) || !filter.statuses.empty()) return;
         services.readers().note_caller(
             name, {filter.tags, filter.is_agreed || filter.policy.has_value()},
@@ -312,24 +332,45 @@ void handle_show_service(Service& service, const CallPointer& call) {
     };
     const auto services = services_of(service, *call);
     if (!services) return;
-    if (*after == services->lookup().index_of(name)) note(*services, **after, timeout);
-    read_lists(service, call,
-               [&service, call, note, filter = *filter](control::Services& settled) {
-                   const std::string& asked = call->path_value("service");
-                   const auto outlook = filter.is_agreed ? nullptr : settled.outlook(asked);
-                   const control::ServiceView view = settled.find(asked);
-                   if (settled.lookup().is_partial() &&
-                       look_up(filter, *view.list, outlook.get()).instances.empty())
-                       return call->refuse(control::partial_view());
-                   note(settled, view.list->index(), {});
-                   answer_view(service, call, filter, view, outlook);
-               },
+    if (*after == services->lookup().index_of(name)) {
+        note_reader(*services, **after, timeout);
+        note_caller(*services, timeout);
+    }
+    const auto answer = [&service, call, note_reader, note_caller, timeout,
+                         filter = *filter](control::Services& settled) {
+        const std::string& asked = call->path_value("service");
+        const auto outlook = filter.is_agreed ? nullptr : settled.outlook(asked);
+        const control::ServiceView view = settled.find(asked);
+        if (settled.lookup().is_partial() &&
+            look_up(filter, *view.list, outlook.get()).instances.empty())
+            return call->refuse(control::partial_view());
+        note_caller(settled, {});
+        if (!lacks_many_texts(*view.list, ServiceRow::Form::native)) {
+            note_reader(settled, view.list->index(), {});
+            return answer_view(service, call, filter, view, outlook);
+        }
+        // A drain must wait for a list that is still being made.
+        note_reader(settled, 0, timeout);
+        with_texts(service, call, view, [&service, call, note_reader, filter, view, outlook] {
+            const auto present = services_of(service, *call);
+            if (!present) return;
+            note_reader(*present, view.list->index(), {});
+            answer_view(service, call, filter, view, outlook);
+        });
+    };
+    read_lists(service, call, answer,
                {.name = name, .is_satisfied = is_satisfied, .timeout = timeout});
 }
 
 void handle_list_services(Service& service, const CallPointer& call) {
-    read_lists(service, call,
-               [call](const control::Services& services) { call->reply(encode(services.list())); });
+    read_lists(service, call, [&service, call](const control::Services& services) {
+        std::vector<control::ServiceSummary> all = services.list();
+        const std::size_t count = all.size();
+        service.reply_list(call, R"({"services":[)", "]}",
+                           LongList::each_of(count, [all = std::move(all)](std::size_t at) {
+                               return encode_entry(all[at]);
+                           }));
+    });
 }
 
 // -- Prometheus --
@@ -387,20 +428,54 @@ bool is_scraped(const ServiceInstance& instance) {
     return instance.port != 0 && !instance.address.empty() && (!is_gone || instance.is_unwatched);
 }
 
+std::string targets_of(const std::string& overlay, const control::ServiceRows& rows) {
+    std::string text;
+    for (const auto& row : rows) {
+        if (!is_scraped(row->instance)) continue;
+        if (!text.empty()) text += ',';
+        text += encode_entry(scrape_target(overlay, row->instance));
+    }
+    return text;
+}
+
+LongList::Fill targets_of_services(const std::string& overlay, const control::Services& services,
+                                   const std::vector<std::string>& names) {
+    control::ServiceRows rows;
+    for (const std::string& name : std::set(names.begin(), names.end()))
+        std::ranges::copy(services.find(name).list->rows(), std::back_inserter(rows));
+    const std::size_t count = rows.size();
+    return LongList::each_of(count, [overlay, rows = std::move(rows)](std::size_t at) {
+        return targets_of(overlay, {rows[at]});
+    });
+}
+
+/// Host by host, because the list of each service would stay in memory.
+LongList::Fill targets_of_all(const std::string& overlay,
+                              const std::shared_ptr<control::Services>& services) {
+    return
+        [overlay, services, walk = HostWalk(services), by_host = std::map<MemberId, std::string>()](
+            LongList& list) mutable -> Outcome<LongList::Progress> {
+            const auto visit = [&](MemberId host) {
+                const control::ServiceRows rows = services->lookup().find_on(host);
+                by_host[host] = targets_of(overlay, rows);
+                return rows.size();
+            };
+            if (GV_TRY(walk.step(visit)) == LongList::Progress::more)
+                return LongList::Progress::more;
+            for (auto& [host, text] : by_host) list.add(std::move(text));
+            return LongList::Progress::done;
+        };
+}
+
 void handle_prometheus(Service& service, const CallPointer& call) {
-    read_lists(service, call, [call](const control::Services& services) {
+    read_lists(service, call, [&service, call](const control::Services&) {
+        const auto services = services_of(service, *call);
+        if (!services) return;
+        const std::string& overlay = call->path_value("overlay");
         const std::vector<std::string> names = call->query_values("service");
-        std::string text = "[";
-        for (const control::ServiceSummary& summary : services.list()) {
-            if (!names.empty() && std::ranges::count(names, summary.name) == 0) continue;
-            const control::ServiceView view = services.find(summary.name);
-            for (const auto& row : view.list->rows()) {
-                if (!is_scraped(row->instance)) continue;
-                if (text.size() > 1) text += ',';
-                text += encode(scrape_target(call->path_value("overlay"), row->instance));
-            }
-        }
-        call->reply(text + "]");
+        service.reply_list(call, "[", "]",
+                           names.empty() ? targets_of_all(overlay, services)
+                                         : targets_of_services(overlay, *services, names));
     });
 }
 

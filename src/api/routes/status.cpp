@@ -215,7 +215,8 @@ void add_fields(AnswerFields& to, const StatusAnswer& answer) {
     to.add_if(true, "alerts", view.alerts, {"At most 1000: those that are due first."});
     to.add("drains", first_of(view.drains), {"The oldest 200."});
     to.add("failovers", view.failovers, {"Of this host only."});
-    to.add("services", view.services);
+    // They are the last field, and `handle_status` adds them in steps.
+    to.add("services", std::vector<control::ServiceTally>());
 }
 
 struct DismissalBody {
@@ -279,8 +280,16 @@ void handle_status(Service& service, const CallPointer& call) {
     if (!wait) return call->refuse(wait.error());
     read_lists(
         service, call,
-        [call](control::Services& services) {
-            call->reply(encode(StatusAnswer{services.status().view(), services.status().now_ms()}));
+        [&service, call](control::Services& services) {
+            StatusAnswer answer{services.status().view(), services.status().now_ms()};
+            std::string head = encode(answer);
+            head.erase(head.rfind("]}"));
+            const std::size_t count = answer.view.services.size();
+            service.reply_list(
+                call, std::move(head), "]}",
+                LongList::each_of(count, [all = std::move(answer.view.services)](std::size_t at) {
+                    return encode_entry(all[at]);
+                }));
         },
         {.name = std::string(control::kStatusChanges),
          .is_satisfied =

@@ -47,6 +47,16 @@ public:
     control::ServiceView find(const std::string& name) const override {
         return name == view.name ? view_of(name, view.index, view.instances) : view_of(name, 3, {});
     }
+    void visit_hosts(const std::function<void(const control::HostBrief&)>& visit) const override {
+        for (const std::uint64_t id : {0xaaU, 0xbbU})
+            visit({.id = MemberId(id), .addresses = {}, .labels = {}});
+    }
+    control::ServiceRows find_on(MemberId host) const override {
+        control::ServiceRows rows = find(view.name).list->rows();
+        std::erase_if(
+            rows, [&](const auto& row) { return row->instance.host_id != control::id_text(host); });
+        return rows;
+    }
     std::uint64_t index_of(const std::string& name) const override {
         return find(name).list->index();
     }

@@ -31,6 +31,23 @@ std::string readers_table(const json::value& answer, const Paint& paint) {
                     paint);
 }
 
+/// Of a command that has waited. Among many readers, only those that are behind are of interest.
+std::string awaited_table(json::value answer, const Paint& paint) {
+    constexpr std::size_t kRowsMax = 100;
+    const json::array& all = items_at(answer, "readers");
+    if (all.size() <= kRowsMax) return readers_table(answer, paint);
+    json::array behind;
+    for (const json::value& each : all) {
+        const std::string state = text_at(each, "state");
+        if (state != "confirmed" && state != "assumed") behind.push_back(each);
+    }
+    std::string rest = fmt::format("{} readers are confirmed or assumed; --json lists them\n",
+                                   all.size() - behind.size());
+    if (behind.empty()) return rest;
+    answer.as_object()["readers"] = std::move(behind);
+    return readers_table(answer, paint) + rest;
+}
+
 struct ServiceReaders : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -56,7 +73,7 @@ struct ServiceStop : OverlayCommand {
         GV_TRY(remote.send_bytes("PUT", service_path(meant) + "/stopping"));
         const json::value answer =
             GV_TRY(await_readers(connection, console, meant, {.is_drain = true}, wait_ms));
-        GV_TRY_VOID(print(answer, readers_table));
+        GV_TRY_VOID(print(answer, awaited_table));
         return check_confirmed(answer, console);
     }
 };
@@ -222,7 +239,7 @@ private:
             if (one.answer && id->empty() && !*is_json)
                 console.out << fmt::format("{} in {}:\n", safe_text(one.name),
                                            one.connection.overlay);
-            if (one.answer) GV_TRY_VOID(print(*one.answer, readers_table));
+            if (one.answer) GV_TRY_VOID(print(*one.answer, awaited_table));
             if (first) first = check_confirmed(one.answer, console);
         }
         if (first) return first;

@@ -15,6 +15,15 @@ namespace grapevine::cli {
 
 namespace {
 
+/// A pattern can fit thousands of hosts.
+std::string first_of(json::array items) {
+    constexpr std::size_t kShownMax = 100;
+    if (items.size() <= kShownMax) return safe_text(text_of(items));
+    const std::size_t more = items.size() - kShownMax;
+    items.resize(kShownMax);
+    return fmt::format("{}, and {} more, which --json lists", safe_text(text_of(items)), more);
+}
+
 struct StatusCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -76,10 +85,10 @@ struct RetireCommand : OverlayCommand {
             for (const char* kind : {"hosts", "services"}) {
                 if (items_at(done, kind).empty()) continue;
                 text += fmt::format("{} {}: {}\n", *is_dry_run ? "would retire" : "retired", kind,
-                                    safe_text(text_at(done, kind)));
+                                    first_of(items_at(done, kind)));
             }
             if (!items_at(done, "skipped").empty())
-                text += fmt::format("skipped: {}\n", safe_text(text_at(done, "skipped")));
+                text += fmt::format("skipped: {}\n", first_of(items_at(done, "skipped")));
             return text;
         });
     }

@@ -9,17 +9,14 @@ namespace {
 
 using By = Policy::Tier::By;
 
-Outlook::Key key_of(const ServiceInstance& instance) {
-    return {instance.host_id, instance.id};
-}
-
 /// Whether its tier has lost something if it does not work.
-bool is_expected(const Outlook& outlook, const ServiceInstance& instance) {
+bool is_expected(const Outlook& outlook, const ServiceRow& row) {
+    const ServiceInstance& instance = row.instance;
     if (instance.is_available) return true;
     const bool is_broken =
         instance.status == ServiceStatus::critical || instance.status == ServiceStatus::flapping;
     const bool has_left = instance.host_status.value_or(MemberStatus::left) == MemberStatus::left;
-    return is_broken && !has_left && !outlook.retired.contains(key_of(instance));
+    return is_broken && !has_left && !outlook.retired.contains(row.key());
 }
 
 std::string name_of(const Policy::Tier& tier) {
@@ -37,37 +34,49 @@ std::string_view zone_of(const Labels& labels, std::string_view zone_label) {
     return {};
 }
 
-bool Outlook::is_in_tier(const ServiceInstance& instance, const Policy::Tier& tier) const {
+bool Outlook::is_in_tier(const ServiceRow& row, const Policy::Tier& tier) const {
+    const ServiceInstance& instance = row.instance;
     if (tier.by == By::anything) return true;
     if (tier.by == By::tag) return std::ranges::count(instance.tags, tier.name) > 0;
-    const auto checked =
-        instance.is_external ? external_zones.find(key_of(instance)) : external_zones.end();
+    const bool is_external = !row.is_ordinary && instance.is_external;
+    const auto checked = is_external ? external_zones.find(row.key()) : external_zones.end();
     if (checked != external_zones.end()) return checked->second.contains(tier.name);
     return zone_of(instance.labels, zone_label) == tier.name;
 }
 
 Evidence Outlook::evidence_of(const ServiceRow& row) const {
-    const auto found = evidence.empty() ? evidence.end() : evidence.find(key_of(row.instance));
+    const auto found = evidence.empty() ? evidence.end() : evidence.find(row.key());
     return found == evidence.end() ? evidence_in(row) : found->second;
+}
+
+bool Outlook::is_steady(const ServiceRow& row) const {
+    return row.is_ordinary && !has_host(evidence, row.host_id) &&
+           !has_host(recovering, row.host_id);
 }
 
 Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows,
                FailOpen fail_open)
     : outlook_(outlook), rows_(std::move(rows)) {
     make_tiers(policy);
+    tier_of_row_.reserve(rows_.size());
     for (const ServiceRow* row : rows_) {
-        tier_of_row_.push_back(tier_of(row->instance));
+        tier_of_row_.push_back(has_preference_ ? tier_of(*row) : 0);
+        if (outlook.is_steady(*row)) {
+            ranks_.push_back(Rank::available);
+            picks_.push_back(Pick::preferred);
+            continue;
+        }
         Evidence evidence = outlook.evidence_of(*row);
         if (fail_open == FailOpen::always) evidence.wishes.fails_open = true;
         ranks_.push_back(rank_of(evidence));
-        picks_.push_back(condition_of(row->instance, ranks_.back()));
+        picks_.push_back(condition_of(*row, ranks_.back()));
     }
     if (!outlook.evidence.empty()) call_up_reserve(policy);
     for (std::size_t row = 0; row < rows_.size(); ++row) {
         if (tier_of_row_[row] == tiers_.size()) continue;
         Tier& tier = tiers_[tier_of_row_[row]];
         const bool is_steady = picks_[row] == Pick::preferred;
-        tier.expected += is_steady || is_expected(outlook, rows_[row]->instance) ? 1 : 0;
+        tier.expected += is_steady || is_expected(outlook, *rows_[row]) ? 1 : 0;
         tier.steady += is_steady ? 1 : 0;
     }
     while (first_ < tiers_.size() && tiers_[first_].expected == 0) ++first_;
@@ -110,9 +119,9 @@ void Choice::make_tiers(const Policy& policy) {
         tiers_.push_back({{By::zone, std::string(zone)}});
 }
 
-std::size_t Choice::tier_of(const ServiceInstance& instance) const {
+std::size_t Choice::tier_of(const ServiceRow& row) const {
     const auto found = std::ranges::find_if(
-        tiers_, [&](const Tier& tier) { return outlook_.is_in_tier(instance, tier.rule); });
+        tiers_, [&](const Tier& tier) { return outlook_.is_in_tier(row, tier.rule); });
     return static_cast<std::size_t>(found - tiers_.begin());
 }
 
@@ -142,10 +151,11 @@ void Choice::call_up_reserve(const Policy& policy) {
     }
 }
 
-Pick Choice::condition_of(const ServiceInstance& instance, Rank rank) const {
-    if (rank != Rank::available) return instance.is_available ? Pick::in_doubt : Pick::unavailable;
+Pick Choice::condition_of(const ServiceRow& row, Rank rank) const {
+    if (rank != Rank::available)
+        return row.instance.is_available ? Pick::in_doubt : Pick::unavailable;
     const bool is_recovering =
-        !outlook_.recovering.empty() && outlook_.recovering.contains(key_of(instance));
+        !outlook_.recovering.empty() && outlook_.recovering.contains(row.key());
     return is_recovering ? Pick::recovering : Pick::preferred;
 }
 
@@ -178,12 +188,14 @@ bool Choice::is_reserve(std::size_t row) const {
 }
 
 const ServiceRow* Choice::shown(std::size_t row) const {
-    const ServiceRow* const stand_in = rows_.at(row)->stand_in.get();
+    if (rows_.at(row)->is_ordinary) return rows_[row];
+    const ServiceRow* const stand_in = rows_[row]->stand_in.get();
     return stand_in != nullptr && is_used(picks_[row]) ? stand_in : rows_[row];
 }
 
 std::vector<const ServiceRow*> Choice::used() const {
     std::vector<const ServiceRow*> chosen;
+    chosen.reserve(rows_.size());
     for (std::size_t row = 0; row < rows_.size(); ++row) {
         if (is_used(picks_[row])) chosen.push_back(shown(row));
     }

@@ -19,7 +19,7 @@ namespace grapevine::control {
 
 /// What this host knows about the instances of one service, beside their list.
 struct Outlook {
-    using Key = std::pair<std::string, std::string>;  ///< The ids of a host and of its instance.
+    using Key = ServiceRow::Key;
 
     Policy policy{};  ///< Of the service, or else of the overlay.
     std::string zone_label{};
@@ -34,9 +34,23 @@ struct Outlook {
     std::map<Key, Evidence> evidence{};  ///< Where this host knows more than `evidence_in`.
     friend bool operator==(const Outlook&, const Outlook&) = default;
 
-    [[nodiscard]] bool is_in_tier(const ServiceInstance& instance, const Policy::Tier& tier) const;
+    [[nodiscard]] bool is_in_tier(const ServiceRow& row, const Policy::Tier& tier) const;
     [[nodiscard]] Evidence evidence_of(const ServiceRow& row) const;
+    /// The row is ordinary, and nothing is known here that could speak against it.
+    [[nodiscard]] bool is_steady(const ServiceRow& row) const;
 };
+
+/// Whether this set or map has the key of any instance on this host.
+[[nodiscard]] bool has_host(const auto& by_key, MemberId host) {
+    if (by_key.empty()) return false;
+    const auto found = by_key.lower_bound({host, {}});
+    if (found == by_key.end()) return false;
+    if constexpr (requires { found->first.first; }) {
+        return found->first.first == host;
+    } else {
+        return found->first == host;
+    }
+}
 
 /// The value of the label, or nothing: hosts without it form a zone too.
 [[nodiscard]] std::string_view zone_of(const Labels& labels, std::string_view zone_label);
@@ -96,8 +110,8 @@ private:
     };
 
     void make_tiers(const Policy& policy);
-    [[nodiscard]] std::size_t tier_of(const ServiceInstance& instance) const;
-    [[nodiscard]] Pick condition_of(const ServiceInstance& instance, Rank rank) const;
+    [[nodiscard]] std::size_t tier_of(const ServiceRow& row) const;
+    [[nodiscard]] Pick condition_of(const ServiceRow& row, Rank rank) const;
     [[nodiscard]] std::size_t count_open_tiers() const;
     void call_up_reserve(const Policy& policy);
     void fall_back();

@@ -26,7 +26,7 @@ struct ChoiceTest : ::testing::Test {
         }
     }
     void doubt(const std::string& id) {
-        outlook.evidence[{id, id}] = {.daemon = Evidence::Daemon::in_doubt};
+        outlook.evidence[{kNobody, id}] = {.daemon = Evidence::Daemon::in_doubt};
     }
     [[nodiscard]] Choice choice(std::string_view policy) const {
         std::vector<const ServiceRow*> all;
@@ -90,7 +90,7 @@ TEST_F(ChoiceTest, what_is_drained_starts_or_is_retired_is_not_missed) {
     add({"f2"}, ServiceStatus::maintenance);
     add({"f3"}, ServiceStatus::starting);
     add({"f4"}, ServiceStatus::critical);
-    outlook.retired = {{"f4", "f4"}};
+    outlook.retired = {{kNobody, "f4"}};
     EXPECT_EQ(used("near"), "f1");
 }
 
@@ -107,7 +107,7 @@ TEST_F(ChoiceTest, what_is_in_doubt_is_used_only_if_there_is_nothing_else) {
 
 TEST_F(ChoiceTest, a_primary_that_recovers_is_used_only_after_its_calm_or_if_the_standby_is_gone) {
     add({"f1", "l2"});
-    outlook.recovering = {{"f1", "f1"}};
+    outlook.recovering = {{kNobody, "f1"}};
     EXPECT_EQ(used("tag:1,tag:2"), "l2");
     EXPECT_EQ(used("all"), "f1 l2");
     doubt("l2");
@@ -117,7 +117,7 @@ TEST_F(ChoiceTest, a_primary_that_recovers_is_used_only_after_its_calm_or_if_the
 TEST_F(ChoiceTest, an_external_instance_is_in_the_zones_of_its_checkers) {
     add({"a1", "l1"});
     rows.front().instance.is_external = true;
-    outlook.external_zones = {{{"a1", "a1"}, {"a", "f"}}};
+    outlook.external_zones = {{{kNobody, "a1"}, {"a", "f"}}};
     EXPECT_EQ(used("near"), "a1");
 }
 
@@ -130,12 +130,31 @@ TEST_F(ChoiceTest, no_doubt_and_no_recovery_empties_a_list) {
         for (const std::string id : {"f1", "f2", "l1", "l2", "a1", "x1"}) {
             add({id}, static_cast<ServiceStatus>(random.below(6)));
             if (random.chance(0.5) && rows.back().instance.is_available) doubt(id);
-            if (random.chance(0.5)) outlook.recovering.emplace(id, id);
+            if (random.chance(0.5)) outlook.recovering.emplace(kNobody, id);
         }
         const bool has_any =
             std::ranges::any_of(rows, [](const auto& row) { return row.instance.is_available; });
         for (const char* policy : {"all", "near", "tag:2,*"})
             ASSERT_EQ(used(policy).empty(), !has_any) << round << policy;
+    }
+}
+
+TEST_F(ChoiceTest, the_short_way_for_ordinary_rows_changes_no_pick) {
+    Random random(1);
+    for (int round = 0; round < 500; ++round) {
+        rows.clear();
+        outlook.evidence.clear();
+        outlook.recovering.clear();
+        for (const std::string id : {"f1", "f2", "l1", "l2", "a1", "x1"}) {
+            add({id}, random.chance(0.7) ? ServiceStatus::passing : ServiceStatus::critical);
+            rows.back().host_id = MemberId(random.below(4));
+            if (random.chance(0.2))
+                outlook.evidence[rows.back().key()] = {.daemon = Evidence::Daemon::in_doubt};
+            if (random.chance(0.2)) outlook.recovering.insert(rows.back().key());
+        }
+        const auto plain = std::tuple(used("all"), used("near"), used("tag:2,*"));
+        for (ServiceRow& row : rows) row.is_ordinary = row.instance.is_available;
+        ASSERT_EQ(std::tuple(used("all"), used("near"), used("tag:2,*")), plain) << round;
     }
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <map>
 
+#include "base/subnet.hpp"
 #include "base/text.hpp"
 #include "control/choice/choice.hpp"
 #include "control/service_readers.hpp"
@@ -67,11 +68,13 @@ public:
         }
         return names;
     }
-    std::vector<ServiceHost> hosts() const override {
-        std::vector<ServiceHost> list;
-        for (const auto& [id, each] : all_hosts) list.push_back(each);
-        return list;
+    void visit_hosts(const std::function<void(const HostBrief&)>& visit) const override {
+        for (const auto& [id, each] : all_hosts) {
+            visit({each.member(), true, each.is_up, each.is_listed(), each.is_older, each.addresses,
+                   each.labels});
+        }
     }
+    std::optional<ServiceHost> host(MemberId id) const override { return host(id_text(id)); }
     std::optional<ServiceHost> host(const std::string& id) const {
         return all_hosts.contains(id) ? std::optional(all_hosts.at(id)) : std::nullopt;
     }
@@ -82,8 +85,41 @@ public:
         return std::nullopt;
     }
     std::optional<ServiceHost> own_host() const override { return host("0000000000000001"); }
-    ServiceRows find_on(const std::string& id) const override {
-        return view_of("", present.all, having(&ServiceInstance::host_id, id)).list->rows();
+    ServiceRows find_on(MemberId id) const override {
+        const auto listed = having(&ServiceInstance::host_id, id_text(id));
+        return view_of("", present.all, listed).list->rows();
+    }
+    std::set<MemberId> hosts_changed_since(std::uint64_t index) const override {
+        std::set<MemberId> changed;
+        for (const ServiceInstance& each : instances) {
+            if (index_of(each.name) > index) changed.insert(all_hosts.at(each.host_id).member());
+        }
+        return changed;
+    }
+    std::vector<ListedService> listed_services() const override {
+        std::map<std::string, std::vector<std::string>> tags;
+        for (const ServiceInstance& each : instances) {
+            if (!host(each.host_id).value_or(ServiceHost()).is_listed()) continue;
+            std::ranges::copy(
+                listings.contains(each.id) ? listings.at(each.id).given.tags : each.tags,
+                std::back_inserter(tags[each.name]));
+        }
+        std::vector<ListedService> all;
+        for (const auto& [name, its_tags] : tags) all.push_back({name, its_tags});
+        return all;
+    }
+    AddressOwners owners_of(const Endpoint& address) const override {
+        AddressOwners owners;
+        for (const auto& [id, each] : all_hosts) {
+            if (each.is_listed() && std::ranges::count(each.addresses, address.ip, &Endpoint::ip))
+                owners.hosts.push_back(each.name);
+        }
+        for (const ServiceInstance& each : instances) {
+            const auto own = parse_address(each.address);
+            if (each.has_own_address && own && own->ip == address.ip)
+                owners.services.push_back(each.name);
+        }
+        return owners;
     }
 
     const ServiceLookup& lookup() const override { return *this; }
@@ -105,6 +141,7 @@ public:
     std::vector<OwnService> list_own() const override { return {}; }
     std::optional<std::string> host_drain() const override { return std::nullopt; }
     Outcome<OwnService> find_own(const std::string&) const override { return refused(); }
+    Refusal with_hint(Refusal refusal, const std::string&) const override { return refusal; }
     void put(ServiceSpec, const Registrar&, Reply<OwnService> reply) override { reply(refused()); }
     Outcome<void> check_put(const ServiceSpec&, const Registrar&) const override { return {}; }
     std::vector<std::string> ids_of(const std::string& id) const override { return {id}; }
@@ -155,7 +192,10 @@ public:
     }
     void has_list(Number, const std::string&, std::uint64_t, const std::string&) override {}
     void has_dropped(Number, const std::string&, MemberId, const std::string&) override {}
-    void note(const PassingReader&) override {}
+    void note(const PassingReader& reader) override {
+        index_of_readers = std::max(index_of_readers.value_or(0), reader.index);
+    }
+    std::optional<std::uint64_t> index_of_readers;  ///< The highest that was noted.
     void note_caller(const std::string& name, CallerWish wish, Asking, Duration) override {
         callers.emplace_back(name, std::move(wish));
     }
@@ -180,7 +220,8 @@ protected:
         for (const ServiceInstance& instance : listed) {
             const auto known = host(instance.host_id);
             rows.push_back(std::make_shared<ServiceRow>(
-                ServiceRow{.instance = instance,
+                ServiceRow{.host_id = known ? known->member() : kNobody,
+                           .instance = instance,
                            .host = known ? std::make_shared<ServiceHost>(*known) : nullptr,
                            .index = index,
                            .consul = listings.contains(instance.id)

@@ -41,13 +41,17 @@ bool is_on_this_machine(const Endpoint& address,
 std::optional<std::string> find_other_machine(const control::ServiceLookup& lookup,
                                               const std::vector<runtime::Interface>& interfaces) {
     const auto own = lookup.own_host();
-    for (const control::ServiceHost& host : lookup.hosts()) {
-        if (!host.is_up || (own && host.id == own->id)) continue;
-        for (const Endpoint& address : host.addresses) {
-            if (!is_on_this_machine(address, interfaces)) return host.name;
-        }
-    }
-    return std::nullopt;
+    const MemberId self = own ? own->member() : kNobody;
+    const auto is_foreign = [&](const Endpoint& each) {
+        return !is_on_this_machine(each, interfaces);
+    };
+    std::optional<control::ServiceHost> found;
+    lookup.visit_hosts([&](const control::HostBrief& host) {
+        if (!found && host.is_up && host.id != self &&
+            std::ranges::any_of(host.addresses, is_foreign))
+            found = lookup.host(host.id);
+    });
+    return found ? std::optional(found->name) : std::nullopt;
 }
 
 }  // namespace
@@ -100,7 +104,7 @@ std::vector<control::Condition> loopback_conditions(
     const auto own = services.lookup().own_host();
     if (!own) return {};
     std::vector<control::ServiceInstance> instances;
-    for (const auto& row : services.lookup().find_on(own->id)) {
+    for (const auto& row : services.lookup().find_on(own->member())) {
         if (names_loopback(row->instance.address)) instances.push_back(row->instance);
     }
     if (instances.empty()) return {};

@@ -1,11 +1,14 @@
 #include "daemon/pump/interfaces.hpp"
 
+#include <fmt/core.h>
+#include <fstream>
 #include <ifaddrs.h>
 #include <memory>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "runtime/net/interfaces.hpp"
 #include "runtime/net/socket_address.hpp"
 
 namespace grapevine::daemon {
@@ -43,6 +46,26 @@ std::optional<Endpoint> first_address_of(const std::string& interface) {
         if (address.interface == interface) return address.endpoint;
     }
     return std::nullopt;
+}
+
+std::vector<Subnet> own_networks() {
+    std::vector<Subnet> networks;
+    // Without the list, every address must count as a neighbour.
+    const auto interfaces = runtime::list_interfaces();
+    if (!interfaces) return {{Endpoint::v4(0, 0, 0, 0, 0), 0}, {Endpoint(), 0}};
+    for (const runtime::Interface& each : *interfaces) {
+        if (each.is_loopback || each.kind == "wireguard" || each.kind == "tun") continue;
+        networks.insert(networks.end(), each.addresses.begin(), each.addresses.end());
+    }
+    return networks;
+}
+
+std::size_t neighbours_max(const Endpoint& address) {
+    std::size_t size = 0;
+    std::ifstream(fmt::format("/proc/sys/net/{}/neigh/default/gc_thresh3",
+                              address.is_v4() ? "ipv4" : "ipv6")) >>
+        size;
+    return size == 0 ? kNeighboursDefault : size;
 }
 
 }  // namespace grapevine::daemon

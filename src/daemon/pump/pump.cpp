@@ -78,7 +78,7 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
 }
 
 // In steps, because other overlays share the thread, and a million cells take seconds.
-void Pump::start(LongTasks::Done done) {
+void Pump::start(control::LongTasks::Done done) {
     long_tasks_.run(
         [this]() -> Outcome<Progress> {
             for (std::size_t count = 0; starting_->restored < starting_->cells.size(); ++count) {

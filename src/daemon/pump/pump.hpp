@@ -45,7 +45,7 @@ public:
                                                const Endpoint& bind, overlay::Settings settings,
                                                overlay::Start start, Sinks sinks,
                                                std::optional<OldClients> clients);
-    void start(LongTasks::Done done) override;
+    void start(control::LongTasks::Done done) override;
 
     [[nodiscard]] control::NativeOverlay* native() override { return this; }
     [[nodiscard]] control::OverlayMap& map() override { return parts_->map; }
@@ -100,7 +100,7 @@ public:
     void watch_paths(const std::vector<MemberId>& hosts) override;
 
 private:
-    using Progress = LongTasks::Progress;
+    using Progress = control::LongTasks::Progress;
     struct Starting {
         Endpoint bind;
         std::vector<Bytes> cells;  ///< Of the stored map.
@@ -156,7 +156,9 @@ private:
     runtime::Timer farewell_timer_;
     std::vector<control::LogItem> news_;
     std::optional<Writes> writes_;
-    LongTasks long_tasks_{loop_};
+    control::LongTasks long_tasks_{
+        [this](std::function<void()> step) { loop_.post_yielding(std::move(step)); },
+        kLongTasksMax};
     std::optional<Parts> parts_;  ///< Made by `open`, after all that they use.
     overlay::OverlayWatch watch_{loop_.now()};
     CommonWatch common_watch_;

@@ -4,7 +4,7 @@
 
 #include "base/time.hpp"
 #include "control/log.hpp"
-#include "daemon/pump/map/long_tasks.hpp"
+#include "control/long_tasks.hpp"
 #include "daemon/pump/writes.hpp"
 #include "overlay/overlay.hpp"
 #include "runtime/clock.hpp"
@@ -17,7 +17,7 @@ struct PumpContext {
     runtime::Loop& loop;
     grapevine::overlay::Overlay& overlay;
     Writes& writes;
-    LongTasks& long_tasks;
+    control::LongTasks& long_tasks;
     /// Performs the actions of the overlay. Call it after every input.
     std::function<void()> drain;
     /// Adds an item to the log of the overlay. It is passed on at the end of `drain`.

@@ -122,7 +122,7 @@ public:
                                        text);
     }
 
-    void read_members(Reply<std::vector<control::MemberView>> done) override {
+    void read_members(TakeMembers done) override {
         host_.control.on(overlay_, control::kListMembers, std::move(done));
     }
     void read_entries(const std::string& after, Reply<service::EntryPage> done) override {

@@ -37,11 +37,13 @@ void PathWatch::watch(Instant now, const std::vector<MemberId>& members) {
     }
     std::erase_if(probes_, [&](const auto& probe) { return !next.contains(probe.first); });
     std::swap(members_, next);
+    std::uint32_t first_pings = 0;
     for (auto& [member, watched] : members_) {
         if (const auto known = next.find(member); known != next.end()) {
             watched = known->second;
-        } else if (budget_ > kBudgetPings / 2 && spend(1)) {
+        } else if (first_pings < kFirstPings && budget_ > kBudgetPings - kFirstBudget && spend(1)) {
             // Its first requests are on their way.
+            ++first_pings;
             begin_probe(now, member);
         }
     }
@@ -102,7 +104,8 @@ bool PathWatch::continue_probe(Instant now, MemberId member, Series& probe) {
     // We were asleep, and the answer may wait in our socket.
     if (now - probe.due > lateness_max_) return false;
     if (probe.sent > kBurstPings) {
-        probe.due = probe.began + overload_.patience(now, zone_.peer_count());
+        probe.due = std::max(probe.began + overload_.patience(now, zone_.peer_count()),
+                             overload_.excused_until(member, probe.began));
         if (now < probe.due) return true;
         if (witnessed_at_ > probe.began + timeout_) judge(watched, /*is_silent=*/true);
         if (heard_at_ < probe.began && !std::exchange(is_cut_off_, true)) ++version_;

@@ -49,6 +49,10 @@ public:
     static constexpr std::uint32_t kWitnessPings = 8;
     /// Enough to find 30 members silent at once. It grows by one in each turn.
     static constexpr std::uint32_t kBudgetPings = 1000;
+    /// New members that are pinged at once: in one call, and of the budget. The others wait for
+    /// their turn, because each can take one of the 1,024 entries in Linux's table of neighbours.
+    static constexpr std::uint32_t kFirstPings = 32;
+    static constexpr std::uint32_t kFirstBudget = 200;
 
     using SendProbe = Paths::SendProbe;
     using Measured = Paths::Measured;
@@ -71,6 +75,11 @@ public:
     /// Replaces the members, at most kPathsMax. It keeps what it knows of those that stay.
     void watch(Instant now, const std::vector<MemberId>& members);
     void handle(Instant now, MemberId from, const ProbeMessage& message);
+    /// See `Detector`, also for the next.
+    void note_arrival(Instant now, MemberId member) {
+        overload_.arrived(now, member, zone_.peer_count());
+    }
+    void note_waiting(Instant now) { overload_.waited(now); }
     void configure(const ProtocolConfig& config);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }

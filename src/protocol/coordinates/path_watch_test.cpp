@@ -49,6 +49,16 @@ struct WatchedPaths : ::testing::Test {
     }
 };
 
+TEST_F(WatchedPaths, few_new_members_are_pinged_at_once) {
+    EXPECT_EQ(watch.pings(), PathWatch::kFirstPings);
+    std::vector<MemberId> members;
+    for (std::uint64_t id = 101; id <= 1000; ++id) {
+        members.emplace_back(id);
+        watch.watch(now, members);
+    }
+    EXPECT_EQ(watch.pings(), PathWatch::kFirstBudget);
+}
+
 TEST_F(WatchedPaths, a_late_answer_ends_a_silence_before_the_next_turn) {
     run_for(1500ms);
     ASSERT_TRUE(is_silent());
@@ -58,7 +68,8 @@ TEST_F(WatchedPaths, a_late_answer_ends_a_silence_before_the_next_turn) {
     EXPECT_FALSE(is_silent());
 }
 
-TEST_F(WatchedPaths, a_reader_whose_timers_are_late_calls_a_path_silent_later) {
+TEST_F(WatchedPaths, a_reader_with_late_timers_and_a_backlog_calls_a_path_silent_later) {
+    for (int count = 0; count <= Overload::kWaitingAtOnce; ++count) watch.note_waiting(now);
     run_for(2s, 25ms);
     EXPECT_FALSE(is_silent());
     EXPECT_EQ(std::ranges::count_if(watch.verdicts(), &PathWatch::Verdict::is_overdue), 1);

@@ -169,14 +169,14 @@ private:
         actor.membership.heard_from(now_, event.from);
         for (const auto& item : message.told) hear(actor, event.from, item);
         if (message.probe) actor.swim.handle(now_, event.from, *message.probe);
-        if (message.feedback) actor.rumors.handle_feedback(now_, event.from, *message.feedback);
+        if (message.feedback) actor.rumors.handle_feedback(event.from, *message.feedback);
         if (message.push) {
             std::uint64_t known = 0;
             for (std::size_t item = 0; item < message.push->items.size(); ++item) {
                 if (!hear(actor, event.from, message.push->items[item])) known |= 1ULL << item;
             }
             settle_membership(index_of(actor.membership.self()));
-            actor.rumors.handle_push(now_, event.from, *message.push, known);
+            actor.rumors.handle_push(event.from, *message.push, known);
         }
     }
 
@@ -234,7 +234,7 @@ private:
             } else {
                 to = std::get<Rumors::Gossip>(*action).to;
             }
-            message.push = actor.rumors.fill(now_, to, 1100);
+            message.push = actor.rumors.fill(to, 1100);
             if (message.push || message.feedback) send(index, to, std::move(message));
         }
         const Instant due =

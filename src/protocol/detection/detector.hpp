@@ -90,7 +90,9 @@ public:
     /// LHA-Probe).
     virtual void self_refuted(Instant now) = 0;
     /// A member has joined or returned (overload.hpp).
-    virtual void note_arrival(Instant /*now*/) {}
+    virtual void note_arrival(Instant /*now*/, MemberId /*member*/) {}
+    /// A datagram has waited in our socket behind another one (overload.hpp).
+    virtual void note_waiting(Instant /*now*/) {}
 
     /// Whether a member is between its first missed ping and the verdict of its observers. Until
     /// then, other deaths wait, to be reported together (telling.hpp).

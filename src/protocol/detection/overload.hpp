@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -21,15 +22,20 @@ namespace grapevine::protocol {
 /// pause of this host says nothing about the group. Therefore another member counts once, and the
 /// patience follows the third longest of the recent delays.
 ///
+/// A busy host is only late. But if the work of the daemons is what overloads the hosts, it grows
+/// with the group, and a member with a backlog answers much later than an observer's own delays
+/// suggest. The sign of that is datagrams that wait in our socket. Only then does the patience
+/// depend on the size of the group.
+///
 /// Daemons that start together lack processor time before any observer has such evidence. So a
-/// rush of arrivals in a large group is a reason to wait too, for a shorter time.
+/// rush of arrivals in a large group is a reason to wait too, for a shorter time. The first members
+/// of a rush arrive before it can be recognised, so each newcomer gets that time itself.
 ///
 /// The price: during an overload, a host that loses its power is found up to kPeriodsMax later.
 class Overload {
 public:
     static constexpr std::size_t kWitnesses = 3;
-    /// An observer with little work gets a processor much sooner than a member with a backlog,
-    /// and backlogs grow with the group. So the delay is multiplied by its size, within these.
+    /// The delay is multiplied by this; while datagrams wait, by the size of the group if larger.
     static constexpr std::size_t kFactorMin = 16;
     /// Enough for 300 daemons on two cores. With thousands, jitter would count as a full overload.
     static constexpr std::size_t kFactorMax = 300;
@@ -44,6 +50,10 @@ public:
     static constexpr double kArrivalsPerSecond = 2;
     static constexpr std::size_t kRushMembersMin = 64;
     static constexpr int kRushPeriods = 2;
+    /// More datagrams than these that wait behind another one are a backlog. An idle member gets
+    /// four a second in all, and about ten more with the news of one death.
+    static constexpr double kWaitingAtOnce = 16;
+    static constexpr double kWaitingPerSecond = 2;
 
     void configure(const ProtocolConfig& config) {
         period_ = config.ring_period;
@@ -60,17 +70,28 @@ public:
         woke_at_ = now;
         add(now, kNobody, now - due);
     }
-    void arrived(Instant now, std::size_t members) {
-        if (!arrivals_.take(now) && members >= kRushMembersMin)
-            rush_until_ = now + kRushPeriods * period_;
+    void arrived(Instant now, MemberId member, std::size_t members) {
+        const bool is_rush = !arrivals_.take(now);
+        if (members < kRushMembersMin) return;
+        const Instant until = now + kRushPeriods * period_;
+        std::erase_if(newcomers_, [&](const auto& each) { return each.second <= now; });
+        if (is_rush) rush_until_ = until;
+        if (!is_rush) newcomers_[member] = until;
+    }
+    /// A datagram was read together with the one before it.
+    void waited(Instant now) {
+        if (!waiting_.take(now)) backlog_until_ = now + kMemoryPeriods * period_;
     }
 
-    /// Until when a rush excuses a member that has been silent since `began`.
-    [[nodiscard]] Instant excused_until(Instant began) const {
-        return std::min(rush_until_, began + kRushPeriods * period_);
+    /// Until when a rush or its own arrival excuses a member that has been silent since `began`.
+    [[nodiscard]] Instant excused_until(MemberId member, Instant began) const {
+        const auto newcomer = newcomers_.find(member);
+        const Instant own = newcomer == newcomers_.end() ? Instant() : newcomer->second;
+        return std::min(std::max(rush_until_, own), began + kRushPeriods * period_);
     }
     [[nodiscard]] Duration patience(Instant now, std::size_t members) const {
-        const auto factor = static_cast<int>(std::clamp(members, kFactorMin, kFactorMax));
+        const auto factor = static_cast<int>(
+            now < backlog_until_ ? std::clamp(members, kFactorMin, kFactorMax) : kFactorMin);
         std::size_t count = 0;
         for (const Delay& each : delays_) {
             if (now < each.until && ++count == kWitnesses)
@@ -100,6 +121,9 @@ private:
     Instant woke_at_{};
     TokenBucket arrivals_{kArrivalsPerSecond, kArrivalsAtOnce};
     Instant rush_until_{};
+    std::map<MemberId, Instant> newcomers_;  ///< Until when each is excused. `arrivals_` limits it.
+    TokenBucket waiting_{kWaitingPerSecond, kWaitingAtOnce};
+    Instant backlog_until_{};
 };
 
 }  // namespace grapevine::protocol

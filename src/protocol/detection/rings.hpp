@@ -100,7 +100,10 @@ public:
     void unreachable(Instant now, MemberId member) override;
     void confirm(Instant now, MemberId member) override;
     void self_refuted(Instant now) override { swim_.self_refuted(now); }
-    void note_arrival(Instant now) override { overload_.arrived(now, swim_.members().size()); }
+    void note_arrival(Instant now, MemberId member) override {
+        overload_.arrived(now, member, swim_.members().size());
+    }
+    void note_waiting(Instant now) override { overload_.waited(now); }
 
     void configure(const ProtocolConfig& config) override;
     void advance(Instant now) override;

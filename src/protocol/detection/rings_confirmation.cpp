@@ -73,7 +73,7 @@ void Rings::advance_confirmations(Instant now) {
 Instant Rings::end_of_pause(Instant now, const Confirmation& confirmation) const {
     // Also for a closed port: the farewell of a daemon that restarts is late too.
     return std::max(confirmation.began_at + std::max(config_.ring_pause, patience(now)),
-                    overload_.excused_until(confirmation.began_at));
+                    overload_.excused_until(confirmation.subject, confirmation.began_at));
 }
 
 void Rings::step(Instant now, Confirmation& confirmation) {

@@ -60,13 +60,13 @@ TEST(RollCall, none_begins_while_members_answer_or_without_the_rings) {
     EXPECT_EQ(call.deadline(), kNever);
 }
 
-/// How many of `peers` members that never answer are still present after ten seconds.
-std::size_t present_after_silence(std::size_t peers) {
+/// How many of `peers` members that never answer are still present after this time.
+std::size_t present_after_silence(std::size_t peers, Duration time) {
     Node node(*testing::record_of(MemberId(1), 1), {}, Epoch(1), profile_config(Profile::lan), 1);
     Instant now = Instant{} + 1s;
     for (std::uint64_t id = 2; id < 2 + peers; ++id)
         node.membership(now)->handle_record(now, kNobody, testing::record_of(MemberId(id), 1));
-    for (const Instant end = now + 10s; now < end; now += 10ms) {
+    for (const Instant end = now + time; now < end; now += 10ms) {
         node.advance(now);
         testing::drain(node);
     }
@@ -74,8 +74,21 @@ std::size_t present_after_silence(std::size_t peers) {
 }
 
 TEST(RollCall, a_node_declares_all_members_dead_only_up_to_the_limit) {
-    EXPECT_EQ(present_after_silence(kRollCallMembersMax), 0U);
-    EXPECT_EQ(present_after_silence(kRollCallMembersMax + 1), kRollCallMembersMax + 1);
+    EXPECT_EQ(present_after_silence(kRollCallMembersMax, 10s), 0U);
+    EXPECT_EQ(present_after_silence(kRollCallMembersMax + 1, 5min), kRollCallMembersMax + 1);
+}
+
+TEST(RollCall, pings_of_others_count_as_answers_only_while_none_of_ours_is_unanswered) {
+    Node node(*testing::record_of(MemberId(1), 1), {}, Epoch(1), profile_config(Profile::lan), 1);
+    const MemberId peer(2);
+    node.hear_record(kMissed, testing::record_of(peer, 1), /*is_repair=*/true);
+    node.introduce(kMissed, peer);
+    node.receive(kMissed + 2s, peer, {wire::Ping{}});
+    EXPECT_FALSE(node.last_answer_if_overdue(kMissed + 4s));
+    node.advance(kMissed + 4s);
+    node.advance(kMissed + 4500ms);
+    node.receive(kMissed + 4600ms, peer, {wire::Ping{}});
+    EXPECT_EQ(node.last_answer_if_overdue(kMissed + 5s), kMissed + 2s);
 }
 
 }  // namespace

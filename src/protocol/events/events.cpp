@@ -354,12 +354,18 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
 // present ones, then the stream that was inactive for longest.
 bool Events::make_room() {
     auto worst = flows_.end();
-    const auto rank = [this](const Flow& flow) {
-        return std::pair(!is_superseded(flow.stream.id()), flow.active_at);
-    };
-    for (auto flow = flows_.begin(); flow != flows_.end(); ++flow) {
+    std::pair<bool, Instant> worst_rank;
+    for (auto next = flows_.begin(); next != flows_.end();) {
+        const auto flow = next++;
         if (!is_spent(flow->second)) continue;
-        if (worst == flows_.end() || rank(flow->second) < rank(worst->second)) worst = flow;
+        // In a large fleet this runs for many writes, so it searches only where an epoch follows.
+        const bool is_old = next != flows_.end() &&
+                            next->first.publisher == flow->first.publisher &&
+                            is_superseded(flow->first);
+        const std::pair rank(!is_old, flow->second.active_at);
+        if (worst != flows_.end() && rank >= worst_rank) continue;
+        worst = flow;
+        worst_rank = rank;
     }
     if (worst == flows_.end()) return false;
     close(worst);

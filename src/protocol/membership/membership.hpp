@@ -207,6 +207,8 @@ public:
     std::vector<MemberId> declare_all_dead(Instant now);
     /// Detector: the last-chance probe ended. Ignored if we no longer wait for its result.
     void confirmed(Instant now, MemberId member, bool is_alive);
+    /// The last-chance probe would prove nothing now. The member stays suspect for another timeout.
+    void postpone_verdict(Instant now, MemberId member);
     /// Call this for each authenticated packet of `from`. If `from` is suspect or dead to us, we
     /// report this to it, at most once per probe period, so that it refutes (as in the buddy rule).
     /// A forgotten member also gets this report: it was alive behind a partition, and can return

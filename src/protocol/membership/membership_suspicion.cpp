@@ -218,12 +218,18 @@ void Membership::confirmed(Instant now, MemberId member, bool is_alive) {
     const auto found = suspicions_.find(member);
     // Refuted in the meantime, or declared dead by other members.
     if (found == suspicions_.end() || !found->second.awaits_verdict) return;
-    Suspicion& suspicion = found->second;
     if (!is_alive) {
-        declare_dead(now, *members_.find(member), with_own(suspicion.votes));
+        declare_dead(now, *members_.find(member), with_own(found->second.votes));
         return;
     }
     ++counters_.last_chances_saved;
+    postpone_verdict(now, member);
+}
+
+void Membership::postpone_verdict(Instant now, MemberId member) {
+    const auto found = suspicions_.find(member);
+    if (found == suspicions_.end() || !found->second.awaits_verdict) return;
+    Suspicion& suspicion = found->second;
     suspicion.awaits_verdict = false;
     suspicion.start = now;
     suspicion.due = now + suspicion.times.timeout(suspicion.confirmations());

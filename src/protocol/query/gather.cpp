@@ -79,6 +79,17 @@ Outcome<std::uint64_t> Gather::ask(Instant now, const std::vector<MemberId>& tar
     return number;
 }
 
+void Gather::limit_neighbours(std::uint64_t number, const std::vector<MemberId>& neighbours,
+                              std::size_t room) {
+    const auto question = open_.find(number);
+    if (question == open_.end()) return;
+    neighbours_.set_room(room);
+    for (const MemberId member : neighbours) {
+        const auto target = question->second.waiting.find(member);
+        if (target != question->second.waiting.end()) target->second.is_neighbour = true;
+    }
+}
+
 void Gather::cancel(std::uint64_t number) {
     const auto found = open_.find(number);
     if (found == open_.end()) return;
@@ -261,6 +272,11 @@ void Gather::advance(Instant now) {
     for (std::size_t room = kGatherBurst; room > 0;) {
         if (due_.empty() || std::get<Instant>(*due_.begin()) > now) return;
         const auto [due, number, member] = *due_.begin();
+        Target& target = open_.at(number).waiting.at(member);
+        if (target.is_neighbour && !neighbours_.admit(now, member)) {
+            set_due(number, member, target, neighbours_.free_at());
+            continue;
+        }
         burst_at_ = now + kPace;
         room -= put(now, number, open_.at(number), member, room);
     }

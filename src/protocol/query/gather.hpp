@@ -19,6 +19,7 @@
 #include "base/time.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/query/kinds.hpp"
+#include "protocol/query/neighbour_table.hpp"
 #include "wire/limits.hpp"
 #include "wire/messages.hpp"
 
@@ -142,6 +143,11 @@ public:
     Outcome<std::uint64_t> ask(Instant now, const std::vector<MemberId>& targets, QuestionKind kind,
                                Bytes body, Instant deadline, Telling telling = Telling::at_the_end);
 
+    /// These targets of an open question are on the host's own networks. Of such members, at most
+    /// `room` are asked within NeighbourTable::kEntryLife, over all questions.
+    void limit_neighbours(std::uint64_t number, const std::vector<MemberId>& neighbours,
+                          std::size_t room);
+
     /// Ends a question whose answer is no longer needed, without a report. Does nothing if the
     /// question is not open.
     void cancel(std::uint64_t number);
@@ -182,6 +188,7 @@ private:
         std::optional<Duration> part_trip;
         std::uint32_t attempts_to_answer = 0;
         Instant answered_at{};
+        bool is_neighbour = false;
     };
     /// A question that we asked.
     struct Open {
@@ -228,6 +235,7 @@ private:
     Questions open_;
     std::set<std::tuple<Instant, std::uint64_t, MemberId>> due_;
     Instant burst_at_{};  ///< No question is sent before this time.
+    NeighbourTable neighbours_;
     std::size_t gathered_bytes_ = 0;
 
     std::map<HeldKey, Held> held_;

@@ -127,6 +127,23 @@ TEST(Gather, everybody_answers_and_the_asker_too) {
     EXPECT_EQ(net.sent.size(), 8U);  // A question and a part for each of the four others.
 }
 
+TEST(Gather, neighbours_above_the_room_of_the_kernel_wait_and_others_do_not) {
+    constexpr std::size_t kRoom = 30;
+    Net net(100);
+    Gather& asker = net.at(kSelf);
+    // The first burst leaves at once. The neighbours are one more than fit, and are asked twice.
+    const std::vector<MemberId> neighbours = members(40, 40 + kRoom);
+    for (int question = 0; question < 2; ++question) {
+        const auto number = asker.ask(net.now(), members(2, 100), QuestionKind::trace, {},
+                                      net.now() + 30s, Gather::Telling::as_they_come);
+        asker.limit_neighbours(number.value(), neighbours, kRoom);
+    }
+    net.run_for(NeighbourTable::kEntryLife);
+    EXPECT_EQ(net.answered.size(), 2U * 98);
+    net.run_for(1s);
+    EXPECT_EQ(net.answered.size(), 2U * 99);
+}
+
 TEST(Gather, answers_of_every_size_come_as_they_were_given) {
     for (const std::size_t size : {std::size_t{0}, std::size_t{1}, kAnswerPartBytes - 1,
                                    kAnswerPartBytes, kAnswerPartBytes + 1, kAnswerBytesMax}) {

@@ -118,12 +118,12 @@ private:
     }
 
     bool tell(std::size_t id, std::size_t to) {
-        const auto push = at(id).fill(now_, MemberId(to), 1000);
+        const auto push = at(id).fill(MemberId(to), 1000);
         if (!push) return false;
         messages_ += 1;
         const bool was_news = susceptible_before_[to];
         if (was_news) newly_infected_.emplace_back(to, MemberId(id));
-        at(id).handle_feedback(now_, MemberId(to), {push->number, was_news ? 0U : 1U});
+        at(id).handle_feedback(MemberId(to), {push->number, was_news ? 0U : 1U});
         return true;
     }
 

@@ -64,8 +64,7 @@ void Rumors::remove(RumorKey key) {
 
 // -- Sending -------------------------------------------------------------------------------------
 
-std::optional<wire::RumorPush> Rumors::fill(Instant now, MemberId to, std::size_t budget_bytes) {
-    if (to == no_push_to_ && now == no_push_at_) return std::nullopt;
+std::optional<wire::RumorPush> Rumors::fill(MemberId to, std::size_t budget_bytes) {
     if (hot_.empty() || budget_bytes <= wire::kSectionFrameBytesMax) return std::nullopt;
 
     wire::RumorPush push;
@@ -124,24 +123,17 @@ std::optional<wire::RumorPush> Rumors::fill(Instant now, MemberId to, std::size_
 
 // -- Receiving -----------------------------------------------------------------------------------
 
-void Rumors::handle_push(Instant now, MemberId from, const wire::RumorPush& push,
-                         std::uint64_t known) {
+void Rumors::handle_push(MemberId from, const wire::RumorPush& push, std::uint64_t known) {
     assert(push.items.size() <= wire::kRumorsPerPushMax);
     for (const wire::RumorItem& item : push.items) {
         // `from` knows this rumor, so we do not send it back.
         const auto hot = hot_.find(key_of(item));
         if (hot != hot_.end()) hot->second.knowers.add(from);
     }
-    if (from == feedback_from_ && now == feedback_at_) {
-        no_push_to_ = from;
-        no_push_at_ = now;
-    }
     outbox_.push(Answer{from, {push.number, known}});
 }
 
-void Rumors::handle_feedback(Instant now, MemberId from, const wire::RumorFeedback& feedback) {
-    feedback_from_ = from;
-    feedback_at_ = now;
+void Rumors::handle_feedback(MemberId from, const wire::RumorFeedback& feedback) {
     const auto sent = std::ranges::find_if(outstanding_, [&](const Outstanding& push) {
         return push.number == feedback.number && push.to == from;
     });

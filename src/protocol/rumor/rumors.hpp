@@ -49,6 +49,9 @@ struct RumorKey {
 /// Deviation: counters are not sent, so minimisation ("only the smaller of two counters counts
 /// up") becomes: the pusher counts. The pull half is its own push with its own feedback, and
 /// leaves out what the other side has just sent us or acknowledged.
+/// Deviation: a packet holds about five deaths, and thousands of members can fail together. So
+/// the pull half is answered with a push too, and so on while both sides have rumors that the other
+/// may lack. Each waits for the other's packet, so a slow member is not flooded.
 /// Deviation: news that arrives while we are idle is sent at once, not at the next interval. So
 /// it crosses the group at the speed of the links, and the interval only limits the rate.
 /// Deviation: a push without an answer says nothing about the other side, so it does not count.
@@ -96,14 +99,12 @@ public:
 
     /// The push to put into a packet for `to` within `budget_bytes` (frame included): rumors with
     /// the lowest counter and the fewest sends first, at most kRumorsPerPushMax. Nothing if no
-    /// rumor fits, if `to` is known to know all of them, or if `to`'s last push was the pull half
-    /// of an exchange that we began: an exchange has only two pushes.
-    [[nodiscard]] std::optional<wire::RumorPush> fill(Instant now, MemberId to,
-                                                      std::size_t budget_bytes);
+    /// rumor fits, or if `to` is known to know all of them.
+    [[nodiscard]] std::optional<wire::RumorPush> fill(MemberId to, std::size_t budget_bytes);
 
     /// A push was received and applied; bit i of `known` says whether we already knew item i.
-    void handle_push(Instant now, MemberId from, const wire::RumorPush& push, std::uint64_t known);
-    void handle_feedback(Instant now, MemberId from, const wire::RumorFeedback& feedback);
+    void handle_push(MemberId from, const wire::RumorPush& push, std::uint64_t known);
+    void handle_feedback(MemberId from, const wire::RumorFeedback& feedback);
 
     void configure(const ProtocolConfig& config);
     void advance(Instant now);
@@ -158,13 +159,6 @@ private:
     std::uint64_t last_generation_ = 0;
     std::uint32_t last_number_ = 0;
     Instant next_at_{};
-
-    /// The sender and the time of the last feedback: a push from the same member at the same
-    /// instant is the pull half of our exchange, and gets no push back.
-    MemberId feedback_from_;
-    Instant feedback_at_ = kNever;
-    MemberId no_push_to_;
-    Instant no_push_at_ = kNever;
 
     Outbox<Action> outbox_;
     Counters counters_;

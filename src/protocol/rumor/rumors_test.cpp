@@ -1,6 +1,7 @@
 #include "protocol/rumor/rumors.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <gtest/gtest.h>
 #include <numeric>
@@ -8,6 +9,7 @@
 
 #include "protocol/limits.hpp"
 #include "protocol/neighbours.hpp"
+#include "protocol/node.hpp"
 #include "protocol/testing.hpp"
 #include "wire/size.hpp"
 
@@ -67,10 +69,10 @@ struct Teller {
               7) {}
 
     std::optional<wire::RumorPush> fill(std::uint64_t to, std::size_t budget = 1100) {
-        return rumors.fill(now, MemberId(to), budget);
+        return rumors.fill(MemberId(to), budget);
     }
     void answer(std::uint64_t from, std::uint32_t number, std::uint64_t known) {
-        rumors.handle_feedback(now, MemberId(from), {number, known});
+        rumors.handle_feedback(MemberId(from), {number, known});
         rumors.check_invariants();
         now += 1ms;
     }
@@ -182,7 +184,7 @@ TEST(Rumors, who_told_us_is_not_told_it_back) {
 TEST(Rumors, every_push_is_answered_with_what_was_known) {
     Teller teller(10);
     const wire::RumorPush push{17, {record_of(MemberId(100), 1), record_of(MemberId(101), 1)}};
-    teller.rumors.handle_push(teller.now, MemberId(3), push, 0b10);
+    teller.rumors.handle_push(MemberId(3), push, 0b10);
     const auto answers = only<Rumors::Answer>(drain(teller.rumors));
     ASSERT_EQ(answers.size(), 1U);
     EXPECT_EQ(answers[0].to, MemberId(3));
@@ -193,25 +195,34 @@ TEST(Rumors, the_pull_half_leaves_out_what_the_push_has_told) {
     Teller teller(10);
     teller.rumors.add(teller.now, about(100), MemberId(8));
     teller.rumors.add(teller.now, about(101), MemberId(8));
-    teller.rumors.handle_push(teller.now, MemberId(3), {1, {record_of(MemberId(100), 1)}}, 1);
+    teller.rumors.handle_push(MemberId(3), {1, {record_of(MemberId(100), 1)}}, 1);
     const auto pull = teller.fill(3);
     ASSERT_TRUE(pull);
     ASSERT_EQ(pull->items.size(), 1U);
     EXPECT_EQ(Rumors::key_of(pull->items[0]), about(101));
 }
 
-TEST(Rumors, an_exchange_is_two_pushes_and_no_conversation) {
-    Teller teller(10);
-    teller.rumors.add(teller.now, about(100));
-    const auto push = teller.fill(3);
-    teller.rumors.add(teller.now, about(101));
-    // One packet: the feedback to our push, and behind it the pull half.
-    teller.now += 1ms;
-    teller.rumors.handle_feedback(teller.now, MemberId(3), {push->number, 0});
-    teller.rumors.handle_push(teller.now, MemberId(3), {5, {record_of(MemberId(102), 1)}}, 0);
-    EXPECT_FALSE(teller.fill(3));
-    teller.now += 1ms;
-    EXPECT_TRUE(teller.fill(3)) << "at the next occasion it is told again";
+TEST(Rumors, a_contact_goes_on_one_packet_at_a_time_while_both_nodes_have_news) {
+    constexpr std::uint64_t kMembers = 500;
+    const auto node_of = [](std::uint64_t id) {
+        return Node(*record_of(MemberId(id), 1), {}, Epoch(1), profile_config(Profile::lan), id);
+    };
+    std::array<Node, 2> nodes = {node_of(1), node_of(2)};
+    Instant now(1s);
+    nodes[1].hear_record(now, record_of(MemberId(1), 1), /*is_repair=*/true);
+    nodes[0].hear_record(now, record_of(MemberId(2), 1), /*is_repair=*/true);
+    for (std::uint64_t id = 3; id <= kMembers; ++id)
+        nodes.at(id % 2).hear_record(now, record_of(MemberId(id), 1), /*is_repair=*/false);
+    drain(nodes[0]);
+    drain(nodes[1]);
+    nodes[0].receive(now, MemberId(2), {wire::RumorPush{1, {record_of(MemberId(2), 1)}}});
+    for (std::size_t side = 0;; side = 1 - side, now += 1ms) {
+        const auto sent = only<Node::Send>(drain(nodes.at(side)));
+        if (sent.empty()) break;
+        ASSERT_EQ(sent.size(), 1U);
+        nodes.at(1 - side).receive(now, MemberId(side + 1), sent.front().packet);
+    }
+    for (const Node& node : nodes) EXPECT_EQ(node.membership().member_count(), kMembers);
 }
 
 TEST(Rumors, a_push_holds_64_items_at_most_and_fits_its_budget) {
@@ -243,7 +254,7 @@ TEST(Rumors, what_has_nothing_to_tell_any_more_is_removed) {
     SomePeers peers(10);
     Rumors rumors(ProtocolConfig{}, peers, [](const RumorKey&) { return std::nullopt; }, 1);
     rumors.add(Instant{}, about(100));
-    EXPECT_FALSE(rumors.fill(Instant{}, MemberId(2), 1000));
+    EXPECT_FALSE(rumors.fill(MemberId(2), 1000));
     EXPECT_EQ(rumors.hot_count(), 0U);
     EXPECT_EQ(rumors.deadline(), kNever);
 }
@@ -256,7 +267,7 @@ TEST(Rumors, lost_feedback_keeps_no_rumor_hot_for_ever) {
         teller.now = teller.rumors.deadline();
         teller.rumors.advance(teller.now);
         for (const auto& gossip : only<Rumors::Gossip>(drain(teller.rumors))) {
-            if (teller.rumors.fill(teller.now, gossip.to, 1000)) ++tells;
+            if (teller.rumors.fill(gossip.to, 1000)) ++tells;
         }
         teller.rumors.check_invariants();
     }

@@ -4,8 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "base/text.hpp"
-
 namespace grapevine::service {
 namespace {
 
@@ -34,10 +32,6 @@ bool has_failing_host_check(const control::ServiceRow& row) {
 
 }  // namespace
 
-MemberId host_of(const std::string& id) {
-    return MemberId(parse_number<std::uint64_t>(id, 16).value_or(0));
-}
-
 // -- Facts about hosts --
 
 bool EvidenceCollector::take_paths(Instant now, const PathReport& report) {
@@ -47,34 +41,49 @@ bool EvidenceCollector::take_paths(Instant now, const PathReport& report) {
                               : verdict.is_overdue ? Path::overdue
                                                    : Path::answers;
     }
-    std::erase_if(unreached_, [&](MemberId id) {
+    const std::size_t reached = std::erase_if(unreached_, [&](MemberId id) {
         return (paths.contains(id) && paths.at(id) == Path::answers) ||
                !catalogue_.host_table().records().contains(id);
     });
     last_answer_.reset();
     if (const auto time = report.unanswered_for)
         last_answer_ = time == Duration::max() ? Instant::min() : now - *time;
-    const bool is_same = paths_ == paths && translated_ == report.translated;
+    // A living host answers as far as is known, so its first answer is no news. In a large service
+    // those come ten times a second, and would have every service derived again.
+    const auto has_news = [&](const auto& some, const auto& others) {
+        return std::ranges::any_of(some, [&](const auto& each) {
+            const auto& [id, path] = each;
+            if (others.contains(id)) return others.at(id) != path;
+            const auto host = catalogue_.host_table().records().find(id);
+            return path != Path::answers || (host != catalogue_.host_table().records().end() &&
+                                             host->second.status == control::MemberStatus::suspect);
+        });
+    };
+    const bool is_same = reached == 0 && !has_news(paths, paths_) && !has_news(paths_, paths) &&
+                         translated_ == report.translated;
     paths_ = std::move(paths);
+    has_troubled_path_ =
+        std::ranges::any_of(paths_, [](const auto& each) { return each.second != Path::answers; });
     translated_ = report.translated;
     return follow_cut_off() || !is_same;
 }
 
 bool EvidenceCollector::follow_cut_off() {
+    constexpr std::size_t kLostMin = 2;
     std::set<MemberId> lost;
     if (last_answer_) {
-        lost = catalogue_.host_table().hosts_there_since(*last_answer_);
+        lost = catalogue_.host_table().hosts_there_since(*last_answer_, kLostMin);
         // Machines whose daemons went earlier are lost too if no port answers any more.
-        for (const std::string& id : probes_.hosts_if_all_are_silent()) lost.insert(host_of(id));
+        lost.merge(probes_.hosts_if_all_are_silent());
     }
-    const bool is_cut_off = lost.size() >= 2;
+    const bool is_cut_off = lost.size() >= kLostMin;
     probes_.set_cut_off(is_cut_off);
     return std::exchange(is_cut_off_, is_cut_off) != is_cut_off;
 }
 
 void EvidenceCollector::follow_port(Instant now, MemberId host, PortAnswer answer) {
     if (answer != PortAnswer::silent) return (void)unreached_.erase(host);
-    const Probes::Machine machine = probes_.machine_of(control::id_text(host));
+    const Probes::Machine machine = probes_.machine_of(host);
     // A firewall may drop connections to a port of UDP, which must not cut a grace short.
     if (machine.is_silent && machine.has_tcp) catalogue_.end_grace(now, host);
     if (!machine.is_silent || catalogue_.host_table().is_up(host)) return;
@@ -106,7 +115,9 @@ Evidence::Daemon EvidenceCollector::daemon_of(const control::ServiceRow& row, Me
 
 Instant EvidenceCollector::gone_at(const Subject& one) const {
     const bool is_off = one.host.is_off() && !one.row.instance.is_external;
-    if (is_off || catalogue_.host_table().is_replaced(one.host)) return Instant::min();
+    if (is_off) return Instant::min();
+    const HostTable& table = catalogue_.host_table();
+    if (table.is_replaced(one.host)) return table.hand_over_until(one.host, one.host.visible);
     return std::min(one.host.since + reserve_time_, one.host.gone_for_good_at());
 }
 
@@ -114,14 +125,18 @@ EvidenceCollector::Collected EvidenceCollector::collect(Instant now,
                                                         const control::ServiceList& list) {
     Collected collected;
     const bool is_calm = !probes_.has_targets(list.name()) && translated_.empty();
+    const bool do_members_answer = !has_troubled_path_ && unreached_.empty() && !is_cut_off_;
     for (const auto& row : list.rows()) {
+        if (row->is_ordinary && is_calm && do_members_answer) continue;
         const control::ServiceInstance& instance = row->instance;
         if (!instance.is_available && row->fallback == control::Fallback::none) continue;
-        const MemberId id = host_of(instance.host_id);
+        const MemberId id = row->host_id;
         const Evidence::Daemon daemon = daemon_of(*row, id);
-        if (daemon == Evidence::Daemon::answers && is_calm) continue;
+        if (daemon == Evidence::Daemon::answers && translated_.empty() &&
+            !probes_.has_targets(list.name(), id))
+            continue;
         const HostRecord& host = catalogue_.host_table().records().at(id);
-        const Probes::Key key(instance.host_id, instance.id);
+        const Probes::Key key = row->key();
         const Subject one{*row,
                           key,
                           id,
@@ -215,7 +230,7 @@ void EvidenceCollector::add_probes(const Subject& one, Evidence& evidence, Colle
         evidence.port = Evidence::Port::unasked;
         // A daemon that has crashed has not named its ports of TCP, and may have taken the program
         // with it.
-        if (instance.is_unwatched && !one.host.statuses.is_restarting)
+        if (instance.is_unwatched && !one.host.may_be_restarting())
             evidence.daemon = Evidence::Daemon::in_doubt;
     }
     if (published.check) target.check = runnable(*published.check, one.row);

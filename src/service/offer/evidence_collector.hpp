@@ -78,6 +78,7 @@ private:
     Probes& probes_;
     Duration reserve_time_ = Catalogue::kRememberedMax;
     std::map<MemberId, Path> paths_;  ///< Of the watched hosts.
+    bool has_troubled_path_ = false;  ///< Saves a large service one search for each instance.
     /// Their ports were silent, and they have not answered this host since. Other members may say
     /// that one of them has returned while the link from here is still broken.
     std::set<MemberId> unreached_;
@@ -85,7 +86,5 @@ private:
     std::optional<Instant> last_answer_;  ///< Of any member, while none answers.
     bool is_cut_off_ = false;
 };
-
-[[nodiscard]] MemberId host_of(const std::string& id);
 
 }  // namespace grapevine::service

@@ -15,8 +15,7 @@ std::vector<Endpoint> off_hosts_to_greet(Instant now, const Catalogue& catalogue
             (std::ranges::any_of(list->rows(), is_up) && !selector.is_probing(name)))
             continue;
         for (const auto& row : list->rows()) {
-            const HostRecord& host =
-                catalogue.host_table().records().at(host_of(row->instance.host_id));
+            const HostRecord& host = catalogue.host_table().records().at(row->host_id);
             if (host.was_found_off && row->fallback == control::Fallback::silent_daemon)
                 needed.insert(host.visible.addresses().front());
         }

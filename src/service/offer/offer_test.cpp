@@ -227,6 +227,18 @@ TEST_F(OfferTest, a_refusal_after_an_unannounced_end_leaves_a_last_resort_that_m
     EXPECT_EQ(used(), "2");
 }
 
+TEST_F(OfferTest, an_instance_that_may_use_udp_stays_in_whatever_order_a_restart_is_heard) {
+    add({2, 3});
+    report(2, {.has_notes = true});
+    ports[2] = PortAnswer::refuses;
+    become({2}, left);
+    EXPECT_EQ(used(), "23") << "the farewell has overtaken the announcement";
+    report(2, {.is_restarting = true, .has_notes = true});
+    EXPECT_EQ(used(), "23");
+    report(2, {.has_notes = true});
+    EXPECT_EQ(used(), "23") << "the new statuses have overtaken the return";
+}
+
 TEST_F(OfferTest, after_a_break_a_daemon_that_has_returned_is_believed_as_a_last_resort) {
     check_path("/health");
     add({2});
@@ -298,6 +310,28 @@ TEST_F(OfferTest, a_daemon_that_has_lost_its_state_hands_its_instances_over) {
     catalogue.take_member(now, {id(7), "2", alive, 0, {address(0, 2), address(1, 2)}});
     EXPECT_EQ(used(2900ms), "2");
     EXPECT_EQ(used(200ms), "");
+}
+
+TEST_F(OfferTest, a_reserve_is_handed_over_too_but_not_to_another_host) {
+    add({2, 3});
+    become({2, 3}, dead);
+    EXPECT_EQ(used(10s), "23");
+    catalogue.take_member(now, {id(7), "2", alive, 0, {address(0, 2), address(1, 2)}});
+    catalogue.take_entry(now, {{id(2), EntryKind::retirement}, encode(Retirement{})});
+    become({8}, alive, 3);
+    EXPECT_EQ(used(2900ms), "2");
+    EXPECT_EQ(used(200ms), "");
+    EXPECT_TRUE(catalogue.host_table().records().at(id(2)).is_off());
+    EXPECT_TRUE(catalogue.host_table().records().at(id(2)).hides_instances());
+}
+
+TEST_F(OfferTest, a_host_can_be_forgotten_while_it_hands_over) {
+    become({2}, alive);
+    become({2}, dead);
+    catalogue.take_member(now, {id(7), "2", alive, 0, {address(0, 2), address(1, 2)}});
+    catalogue.forget_member(now, id(2));
+    EXPECT_FALSE(catalogue.host_table().records().contains(id(2)));
+    EXPECT_EQ(catalogue.deadline(), kNever);
 }
 
 TEST_F(OfferTest, a_port_that_opens_again_is_only_a_last_resort_also_after_our_restart) {
@@ -617,7 +651,7 @@ TEST_F(OfferTest, an_open_port_proves_an_instance_only_if_its_daemon_has_ended) 
     for (const int host : {3, 4}) report(host, {.is_restarting = true});
     become({2, 3, 4}, dead);
     EXPECT_EQ(used(kRestartGrace + 1s), "234");
-    EXPECT_EQ(selector.proven(), (std::set<Probes::Key>{{control::id_text(id(3)), "web"}}));
+    EXPECT_EQ(selector.proven(), (std::set<Probes::Key>{{id(3), "web"}}));
 }
 
 TEST_F(OfferTest, a_check_proves_an_instance_while_it_passes) {

@@ -126,7 +126,7 @@ Probes::Findings Probes::findings(const std::string& service, const Key& key) co
     return found == all->second.end() ? Findings() : found->second.findings;
 }
 
-Probes::Machine Probes::machine_of(const std::string& host_id) const {
+Probes::Machine Probes::machine_of(MemberId host_id) const {
     Machine machine{.silent_for = Duration::max()};
     for (const auto& all : services_ | std::views::values) {
         for (auto each = all.lower_bound({host_id, ""});
@@ -142,8 +142,8 @@ Probes::Machine Probes::machine_of(const std::string& host_id) const {
     return machine.is_silent ? machine : Machine();
 }
 
-std::set<std::string> Probes::hosts_if_all_are_silent() const {
-    std::set<std::string> hosts;
+std::set<MemberId> Probes::hosts_if_all_are_silent() const {
+    std::set<MemberId> hosts;
     for (const auto& all : services_ | std::views::values) {
         for (const auto& [key, watched] : all) {
             if (!watched.findings.port || watched.target.pause == kNoMore) continue;

@@ -88,10 +88,14 @@ public:
     [[nodiscard]] bool has_targets(const std::string& service) const {
         return services_.contains(service);
     }
+    [[nodiscard]] bool has_targets(const std::string& service, MemberId host) const {
+        const auto found = services_.find(service);
+        return found != services_.end() && control::has_host(found->second, host);
+    }
     [[nodiscard]] Findings findings(const std::string& service, const Key& key) const;
-    [[nodiscard]] Machine machine_of(const std::string& host_id) const;
+    [[nodiscard]] Machine machine_of(MemberId host_id) const;
     /// The ids of the hosts that are probed, if the last probe of each port got no answer.
-    [[nodiscard]] std::set<std::string> hosts_if_all_are_silent() const;
+    [[nodiscard]] std::set<MemberId> hosts_if_all_are_silent() const;
     [[nodiscard]] std::uint64_t begun() const { return last_number_; }
     void check_invariants() const;
 

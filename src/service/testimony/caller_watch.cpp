@@ -19,10 +19,6 @@ bool has_tags(const ServiceRow& row, const std::vector<std::string>& tags) {
     });
 }
 
-Probes::Key key_of(const ServiceRow& row) {
-    return {row.instance.host_id, row.instance.id};
-}
-
 bool is_too_large(const std::vector<std::string>& tags) {
     return tags.size() > kWatchedTagsMax || std::ranges::any_of(tags, [](const std::string& tag) {
                return tag.size() > kWatchedTagBytesMax;
@@ -53,7 +49,7 @@ bool is_announced(const HostRecords& hosts, const std::string& service, const Pr
             return is_in_maintenance(each.second, service, "", now_ms);
         });
     }
-    const auto host = hosts.find(host_of(last.first));
+    const auto host = hosts.find(last.first);
     return host != hosts.end() && is_in_maintenance(host->second, service, last.second, now_ms);
 }
 
@@ -123,10 +119,8 @@ void CallerWatch::follow_instances(const control::ServiceList& list,
                                    const std::vector<const ServiceRow*>& rows,
                                    Question& question) const {
     const auto kind_of = [&](const ServiceRow& row) {
-        const auto note = catalogue_.host_table()
-                              .records()
-                              .at(host_of(row.instance.host_id))
-                              .note_of(row.instance.id);
+        const auto note =
+            catalogue_.host_table().records().at(row.host_id).note_of(row.instance.id);
         if (note) return note->kind;
         if (row.instance.status == Status::starting) return NoteKind::starting;
         return row.instance.status == Status::maintenance ? NoteKind::drained : NoteKind::failing;
@@ -139,13 +133,13 @@ void CallerWatch::follow_instances(const control::ServiceList& list,
         has_begun = true;
         is_on_purpose = kind == NoteKind::drained || kind == NoteKind::stopped;
         if (!is_on_purpose || question.last_instance == Probes::Key())
-            question.last_instance = key_of(*row);
+            question.last_instance = row->key();
         if (!is_on_purpose) break;
     }
     // An instance that has only lost the tag has not been stopped.
     question.has_ended_on_purpose =
         is_on_purpose && (has_begun || std::ranges::none_of(list.rows(), [&](const auto& row) {
-                              return key_of(*row) == question.last_instance;
+                              return row->key() == question.last_instance;
                           }));
     const auto is_optional = [](const auto& row) {
         return control::wishes_of(row->instance.metadata).is_optional;

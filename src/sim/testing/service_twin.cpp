@@ -1,12 +1,15 @@
 #include "sim/testing/service_twin.hpp"
 
 #include <algorithm>
+#include <array>
 #include <fmt/core.h>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "base/subnet.hpp"
 #include "sim/keeper_driver.hpp"
 
 namespace grapevine::sim {
@@ -96,6 +99,56 @@ std::string text_of(const std::vector<ServiceInstance>& instances) {
     return text;
 }
 
+std::string difference_in_listed_services(const service::Catalogue& catalogue) {
+    std::map<std::string, std::set<std::string>> plain;
+    for (const auto& [id, host] : catalogue.host_table().records()) {
+        if (!host.is_listed() || host.hides_instances()) continue;
+        for (const auto& row : catalogue.lists().rows_on(id)) {
+            const auto& tags = row->consul ? row->consul->given.tags : row->instance.tags;
+            plain[row->instance.name].insert(tags.begin(), tags.end());
+        }
+    }
+    std::map<std::string, std::set<std::string>> kept;
+    for (const control::ListedService& each : catalogue.lists().listed_services())
+        kept[each.name] = {each.tags.begin(), each.tags.end()};
+    return kept == plain ? "" : "the services on listed hosts differ from the plain ones";
+}
+
+std::string difference_in_owners(const service::Catalogue& catalogue) {
+    std::map<Endpoint, std::set<std::string>> plain;
+    for (const auto& [id, host] : catalogue.host_table().records()) {
+        for (const auto& row : catalogue.lists().rows_on(id)) {
+            const auto address = parse_address(row->instance.address);
+            if (!address) continue;
+            std::set<std::string>& services = plain[*address];
+            if (row->instance.has_own_address && !host.hides_instances())
+                services.insert(row->instance.name);
+        }
+    }
+    for (const auto& [address, services] : plain) {
+        if (!std::ranges::equal(catalogue.lists().owners_of(address).services, services))
+            return fmt::format("the owners of {} differ", ip_to_string(address));
+    }
+    return {};
+}
+
+std::string difference_in_readers(const service::HostTable& table, const std::string& name) {
+    const std::array marks{service::read_mark(name), service::read_mark("*")};
+    service::HostTable::Turn plain;
+    for (const auto& [id, host] : table.records()) {
+        const auto& reads = host.statuses.reads;
+        if (id == table.self() || !host.is_present() || !reads ||
+            std::ranges::find_first_of(*reads, marks) == reads->end())
+            continue;
+        plain.place += id < table.self() ? 1 : 0;
+        ++plain.count;
+    }
+    const service::HostTable::Turn kept = table.turn_among_readers(name);
+    return kept.place == plain.place && kept.count == plain.count
+               ? ""
+               : fmt::format("the readers of {} differ from the plain ones", name);
+}
+
 }  // namespace
 
 std::string difference_to_twin(const protocol::Node& node, Instant now,
@@ -128,8 +181,44 @@ std::string difference_to_twin(const protocol::Node& node, Instant now,
         const auto available = std::ranges::count(expected, true, &ServiceInstance::is_available);
         if (listed != expected || std::cmp_not_equal(summary.available, available))
             return fmt::format("it lists{}, and the twin{}", text_of(listed), text_of(expected));
+        std::set<std::string> tags;
+        for (const ServiceInstance& one : expected) tags.insert(one.tags.begin(), one.tags.end());
+        if (summary.instances != expected.size() || !std::ranges::equal(summary.tags, tags))
+            return fmt::format("its summary of {} is wrong", summary.name);
+        if (auto wrong = difference_in_readers(catalogue.host_table(), summary.name);
+            !wrong.empty())
+            return wrong;
     }
-    return {};
+    const std::string wrong = difference_in_listed_services(catalogue);
+    return wrong.empty() ? difference_in_owners(catalogue) : wrong;
+}
+
+std::string difference_to_plain_status(Instant now, const service::Registry& registry,
+                                       const status::Watch& watch) {
+    if (!watch.is_following()) return {};
+    const status::Overview quick = watch.overview(now);
+    status::Overview plain = quick;
+    plain.calm = {};
+    plain.hosts.clear();
+    const service::Catalogue& catalogue = registry.catalogue();
+    for (const auto& [id, record] : catalogue.host_table().records()) {
+        const auto facts = catalogue.lists().merged(catalogue.host_table().facts_of(id).value());
+        status::HostView host =
+            status::view_of(facts, registry.time(), registry.selector().zone_label());
+        const auto listed = std::ranges::find(quick.hosts, id, &status::HostView::id);
+        if (listed == quick.hosts.end() && host.presence == service::Presence::missing &&
+            host.instances.empty())
+            continue;  // Such a host is left out just after a start.
+        // Nothing is calm on a host that is gone, and only the watch knows what is proven there.
+        if (listed != quick.hosts.end() && !host.is_present()) host = *listed;
+        if (listed != quick.hosts.end() && id == quick.self) host.bulletin = listed->bulletin;
+        plain.hosts.push_back(std::move(host));
+    }
+    apply_dismissals(plain.hosts);
+    const control::StatusView derived = find_problems(quick, tally_services(quick));
+    const control::StatusView expected = find_problems(plain, tally_services(plain));
+    if (derived.services != expected.services) return "the tallies differ from the plain ones";
+    return derived == expected ? "" : "the status differs from the plain one";
 }
 
 }  // namespace grapevine::sim

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "keeper/keeper.hpp"
 #include "protocol/node.hpp"
 #include "service/catalogue.hpp"
 
@@ -15,5 +16,10 @@ namespace grapevine::sim {
 /// has gone is still in its grace, and how a host went that is no member.
 [[nodiscard]] std::string difference_to_twin(const protocol::Node& node, Instant now,
                                              const service::Catalogue& catalogue);
+
+/// The slow twin of status::Census. It derives the problems and the tallies from every host and
+/// instance of `registry`, and says what differs from those of `watch`. Empty: all are equal.
+[[nodiscard]] std::string difference_to_plain_status(Instant now, const service::Registry& registry,
+                                                     const status::Watch& watch);
 
 }  // namespace grapevine::sim

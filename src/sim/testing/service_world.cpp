@@ -353,11 +353,14 @@ void ServiceWorld::check_states(HostIndex host) {
 void ServiceWorld::check_catalogue(HostIndex host) {
     if (!violation_.empty()) return;
     const service::Registry& registry = daemon(host)->services().registry();
-    const std::string difference =
-        registry.follower().repairs() > 0
-            ? "an audit has found a difference"
-            : difference_to_twin(world_.overlay(host).node(), world_.clock(host),
-                                 registry.catalogue());
+    std::string difference = registry.follower().repairs() > 0
+                                 ? "an audit has found a difference"
+                                 : difference_to_twin(world_.overlay(host).node(),
+                                                      world_.clock(host), registry.catalogue());
+    if (difference.empty()) {
+        difference = difference_to_plain_status(daemon(host)->now(), registry,
+                                                daemon(host)->services().status_watch());
+    }
     if (difference.empty()) return;
     violation_ = fmt::format("at {:.3f} s the catalogue of m{}: {}",
                              seconds(world_.now() - Moment()), host, difference);

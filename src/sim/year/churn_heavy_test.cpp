@@ -54,10 +54,11 @@ std::map<std::string, std::uint64_t> costs_after(std::uint64_t seed, int hosts) 
         {"members", world.membership(0).member_count()},
         {"services", fleet.api(0)->list().size() + view().services.size()},
         {"traffic", world.statistics().total().bytes_sent - sent}};
-    // The time to heal is random, so it is added up over many partitions.
-    for (int round = 0; round < 100; ++round) {
+    // The time to heal is random, so it is added up over many partitions. The ratio of two such
+    // sums deviates by 11% with 100 partitions, and by half of that with 400.
+    for (int round = 0; round < 400; ++round) {
         world.partition({0, 1});
-        fleet.run(20s + round * Fleet::kStep);
+        fleet.run(20s + round % 100 * Fleet::kStep);
         world.heal();
         for (int step = 0; step < 1000 && view().members < kPermanent; ++step, ++costs["healing"])
             fleet.run(Fleet::kStep);

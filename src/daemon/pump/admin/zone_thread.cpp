@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/pump/map/long_tasks.hpp"
+#include "control/long_tasks.hpp"
 
 namespace grapevine::daemon {
 
@@ -12,7 +12,7 @@ ZoneThread::ZoneThread(runtime::Loop& loop, Done done)
 
 ZoneThread::~ZoneThread() {
     lifetime_.end();
-    for (const Checked& checked : checks_) checked(std::unexpected(overlay_ended()));
+    for (const Checked& checked : checks_) checked(std::unexpected(control::overlay_ended()));
 }
 
 bool ZoneThread::run(const std::vector<protocol::SummaryStatement>& statements, const Task& task) {

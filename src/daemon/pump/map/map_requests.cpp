@@ -67,7 +67,7 @@ std::string receipt_key_of(const control::CountState& wanted) {
 
 }  // namespace
 
-void MapRequests::when_written(LongTasks::Done done) {
+void MapRequests::when_written(control::LongTasks::Done done) {
     if (!rest_of_change_) return pump_.writes.when_written(std::move(done));
     write_in_steps(std::exchange(rest_of_change_, nullptr), std::move(done));
 }
@@ -110,11 +110,11 @@ Outcome<control::StateEntryView> MapRequests::put_state(const control::PutState&
     return state(wanted.key, {});
 }
 
-void MapRequests::write_in_steps(WriteStep step, LongTasks::Done done) {
+void MapRequests::write_in_steps(WriteStep step, control::LongTasks::Done done) {
     struct Open {
         std::size_t count = 1;  ///< The task, and each step that is not on the disk.
         Outcome<void> outcome;
-        LongTasks::Done done;
+        control::LongTasks::Done done;
     };
     const auto open = std::make_shared<Open>();
     open->done = std::move(done);
@@ -266,8 +266,8 @@ Outcome<void> MapRequests::check_store() {
     return std::unexpected(*pump_.writes.failure());
 }
 
-LongTasks::Step MapRequests::map_reader(control::ListState wanted,
-                                        std::function<bool(control::StateEntryView)> take) {
+control::LongTasks::Step MapRequests::map_reader(
+    control::ListState wanted, std::function<bool(control::StateEntryView)> take) {
     // A short list needs its keys, and one more to know whether it is complete.
     const std::size_t first_keys = std::min(wanted.limit + 1, kReadStepKeys);
     return [this, rest = std::move(wanted), take = std::move(take), keys = first_keys]() mutable {

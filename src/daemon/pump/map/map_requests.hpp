@@ -35,11 +35,11 @@ public:
                           control::Reply<control::StateEntryView> reply) override;
 
     /// As control::Overlay::when_written. Completes the deletion of a large set first.
-    void when_written(LongTasks::Done done);
+    void when_written(control::LongTasks::Done done);
     Outcome<void> write_services(const service::EntryWrites& entries);
     /// Steps that pass entries of the shared map to `take`, until it returns false.
-    LongTasks::Step map_reader(control::ListState wanted,
-                               std::function<bool(control::StateEntryView)> take);
+    control::LongTasks::Step map_reader(control::ListState wanted,
+                                        std::function<bool(control::StateEntryView)> take);
 
     /// Serves copies on the TCP port of `bound`. Call once, before the overlay's first input.
     void open_copies(const Endpoint& bound);
@@ -51,7 +51,7 @@ public:
     void note_reload(const overlay::Overlay::StateReloaded& reloaded);
 
 private:
-    using Progress = LongTasks::Progress;
+    using Progress = control::LongTasks::Progress;
     using WriteStep = std::move_only_function<Outcome<Progress>(Instant)>;
 
     Outcome<void> check_store();
@@ -59,7 +59,7 @@ private:
     template <typename Write>
     std::invoke_result_t<Write, Instant> write_state(Write write);
     /// The same in several turns. Calls `done` when all steps are on the disk.
-    void write_in_steps(WriteStep step, LongTasks::Done done);
+    void write_in_steps(WriteStep step, control::LongTasks::Done done);
     void note_entry(const std::string& key);
     void note_large_set();
 

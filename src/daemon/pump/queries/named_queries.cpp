@@ -6,6 +6,7 @@
 
 #include "base/query_names.hpp"
 #include "control/member_filter.hpp"
+#include "daemon/pump/interfaces.hpp"
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/config_fingerprint.hpp"
 #include "overlay/admin/rollout.hpp"
@@ -44,6 +45,26 @@ protocol::QueryReply::State state_of(client::QueryDesk::Verdict verdict) {
             return State::busy;
     }
     return State::not_served;
+}
+
+/// Leaves half of the kernel's table of neighbours to the applications.
+void limit_neighbours(overlay::Overlay& overlay, Instant now, std::uint64_t number,
+                      const std::vector<MemberId>& targets) {
+    const protocol::Membership& membership = std::as_const(overlay).node().membership();
+    if (membership.member_count() <= kNeighboursDefault / 2) return;
+    const std::vector<Subnet> networks = own_networks();
+    std::vector<MemberId> neighbours;
+    Endpoint last;
+    for (const MemberId id : targets) {
+        for (const Endpoint& address : membership.find(id)->record->addresses) {
+            const auto has_it = [&](const Subnet& network) { return network.contains(address); };
+            if (std::ranges::none_of(networks, has_it)) continue;
+            neighbours.push_back(id);
+            last = address;
+        }
+    }
+    if (neighbours.empty()) return;
+    overlay.node(now)->gather(now)->limit_neighbours(number, neighbours, neighbours_max(last) / 2);
 }
 
 }  // namespace
@@ -89,6 +110,7 @@ void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control
         pump_.drain();
         return take(std::unexpected(number.error()));
     }
+    limit_neighbours(overlay_, now, *number, targets);
     queries_.emplace(*number, QueryRun(ticket, std::move(wanted.name), now, std::move(excluded),
                                        std::move(take)));
     pump_.drain();

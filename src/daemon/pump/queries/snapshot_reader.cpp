@@ -76,7 +76,7 @@ void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snap
     }
 }
 
-LongTasks::Step SnapshotReader::state_reader(const std::shared_ptr<sql::Snapshot>& rows) {
+control::LongTasks::Step SnapshotReader::state_reader(const std::shared_ptr<sql::Snapshot>& rows) {
     // Growing would move all rows in one turn.
     rows->state.reserve(std::min(kSqlStateMax, 2 * overlay_.node().state().cells().count()));
     return map_.map_reader(
@@ -130,7 +130,7 @@ void SnapshotReader::snapshot(sql::TableSet tables, std::vector<sql::MetricRow> 
     if (tables.has(Table::members) || tables.has(Table::labels) || tables.has(Table::records)) {
         ids = ids_of(overlay_.node().membership());
     }
-    LongTasks::Step read_state = [] { return Progress::done; };
+    control::LongTasks::Step read_state = [] { return Progress::done; };
     if (tables.has(Table::state)) read_state = state_reader(rows);
     pump_.long_tasks.run(
         [this, rows, tables, ids = std::move(ids),

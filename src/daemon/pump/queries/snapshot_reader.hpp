@@ -27,11 +27,11 @@ public:
     [[nodiscard]] RecordAges& record_ages() { return record_ages_; }
 
 private:
-    using Progress = LongTasks::Progress;
+    using Progress = control::LongTasks::Progress;
 
     void add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const;
     void add_zones(sql::Snapshot& rows) const;
-    LongTasks::Step state_reader(const std::shared_ptr<sql::Snapshot>& rows);
+    control::LongTasks::Step state_reader(const std::shared_ptr<sql::Snapshot>& rows);
 
     const PumpContext& pump_;
     overlay::Overlay& overlay_ = pump_.overlay;

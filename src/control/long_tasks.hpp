@@ -9,20 +9,17 @@
 
 #include "base/error.hpp"
 #include "base/lifetime.hpp"
-#include "daemon/limits.hpp"
-#include "runtime/loop.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::control {
 
 inline Refusal overlay_ended() {
     return {Refusal::Code::unavailable, "the overlay ended before the request was complete",
             "ask again when it is running", "overlay"};
 }
 
-/// Runs requests that are too large for one turn of an overlay's thread, a step at a time.
-/// Datagrams, timers and other requests are served between two steps. The first kLongTasksMax take
-/// turns; the others wait, so that their partial answers take no memory. Lives on the thread of its
-/// loop.
+/// Runs requests that are too large for one turn of a thread, a step at a time. Datagrams, timers
+/// and other requests are served between two steps. The first `side_by_side` take turns; the others
+/// wait, so that their partial answers take no memory. Lives on one thread.
 class LongTasks {
 public:
     enum class Progress : std::uint8_t { more, done };
@@ -30,7 +27,11 @@ public:
     using Step = std::move_only_function<Outcome<Progress>()>;
     using Done = std::move_only_function<void(Outcome<void>)>;
 
-    explicit LongTasks(runtime::Loop& loop) : loop_(loop) {}
+    /// Runs a function in a later turn.
+    using Defer = std::function<void(std::function<void()>)>;
+
+    LongTasks(Defer defer, std::size_t side_by_side)
+        : defer_(std::move(defer)), side_by_side_(side_by_side) {}
     /// Refuses the tasks that are left.
     ~LongTasks() {
         lifetime_.end();
@@ -41,6 +42,8 @@ public:
 
     /// Takes the first step within this call. Calls `done` once.
     void run(Step step, Done done) { advance({std::move(step), std::move(done)}, tasks_.size()); }
+    /// Those taken so far, of all tasks.
+    [[nodiscard]] std::uint64_t steps() const { return steps_; }
 
 private:
     struct Task {
@@ -49,6 +52,7 @@ private:
     };
 
     void advance(Task task, std::size_t next_place) {
+        ++steps_;
         const auto progress = task.step();
         if (!progress) {
             task.done(std::unexpected(progress.error()));
@@ -59,20 +63,22 @@ private:
                           std::move(task));
         }
         if (tasks_.empty() || std::exchange(is_posted_, true)) return;
-        loop_.post_yielding(lifetime_.guard([this] { advance_first(); }));
+        defer_(lifetime_.guard([this] { advance_first(); }));
     }
 
     void advance_first() {
         is_posted_ = false;
         Task task = std::move(tasks_.front());
         tasks_.pop_front();
-        advance(std::move(task), std::min(tasks_.size(), kLongTasksMax - 1));
+        advance(std::move(task), std::min(tasks_.size(), side_by_side_ - 1));
     }
 
-    runtime::Loop& loop_;
+    Defer defer_;
+    std::size_t side_by_side_;
+    std::uint64_t steps_ = 0;
     std::deque<Task> tasks_;
     bool is_posted_ = false;
     Lifetime lifetime_;
 };
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::control

@@ -1,0 +1,83 @@
+#include "status/census.hpp"
+
+#include <algorithm>
+
+#include "control/choice/choice.hpp"
+
+namespace grapevine::status {
+namespace {
+
+bool is_calm(const service::HostFacts& host, const service::InstanceFacts& instance) {
+    return host.presence == service::Presence::alive && !host.bulletin.drain &&
+           instance.status == service::Status::passing && !instance.note &&
+           instance.maintenance_until_ms == 0;
+}
+
+}  // namespace
+
+service::HostFacts Census::without_calm(service::HostFacts facts, std::string_view kept) {
+    std::erase_if(facts.instances, [&](const service::InstanceFacts& each) {
+        return each.service != kept && is_calm(facts, each);
+    });
+    return facts;
+}
+
+void Census::take(const service::HostFacts& facts) {
+    forget(facts.id);
+    Counted& counted = hosts_[facts.id];
+    counted.instances.reserve(facts.instances.size());
+    for (const service::InstanceFacts& each : facts.instances) {
+        if (!is_calm(facts, each)) continue;
+        const Registration added{each.needs, each.is_optional, each.registered, facts.id};
+        const auto service = services_.try_emplace(each.service).first;
+        std::vector<Registration>& all = service->second.registrations;
+        all.insert(std::ranges::upper_bound(all, added.key(), {}, &Registration::key), added);
+        service->second.optional += added.is_optional ? 1 : 0;
+        counted.instances.emplace_back(service, added);
+    }
+    if (facts.id == self_ || facts.presence != service::Presence::alive || facts.has_retirement ||
+        facts.bulletin != service::Bulletin() ||
+        counted.instances.size() < facts.instances.size()) {
+        listed_.insert(facts.id);
+        return;
+    }
+    const auto zone = zones_.emplace(control::zone_of(facts.labels, zone_label_), 0).first;
+    ++zone->second;
+    counted.zone = zone;
+    calm_before_self_ += facts.id < self_ ? 1 : 0;
+}
+
+void Census::forget(MemberId host) {
+    const auto found = hosts_.find(host);
+    if (found == hosts_.end()) return;
+    for (const auto& [service, removed] : found->second.instances) {
+        std::vector<Registration>& all = service->second.registrations;
+        all.erase(std::ranges::lower_bound(all, removed.key(), {}, &Registration::key));
+        service->second.optional -= removed.is_optional ? 1 : 0;
+        if (all.empty()) services_.erase(service);
+    }
+    if (const auto zone = found->second.zone) {
+        if (--(*zone)->second == 0) zones_.erase(*zone);
+        calm_before_self_ -= host < self_ ? 1 : 0;
+    }
+    listed_.erase(host);
+    hosts_.erase(found);
+}
+
+Calm Census::calm(const service::OverlayTime& time) const {
+    Calm calm{.hosts = hosts_.size() - listed_.size(), .hosts_before_self = calm_before_self_};
+    for (const auto& [zone, count] : zones_) calm.zones.insert(zone);
+    calm.services.reserve(services_.size());
+    for (const auto& [name, service] : services_) {
+        const Registration& highest = service.registrations.back();
+        calm.services.push_back({.name = name,
+                                 .instances = service.registrations.size(),
+                                 .is_optional = service.optional == service.registrations.size(),
+                                 .needs = highest.needs,
+                                 .needs_ms = time.ms_of(highest.at),
+                                 .is_ours = highest.host == self_});
+    }
+    return calm;
+}
+
+}  // namespace grapevine::status
