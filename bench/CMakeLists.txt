@@ -9,3 +9,9 @@ foreach(main ${folders})
   target_link_libraries(bench_${name} PRIVATE gv_daemon)
   set_target_properties(bench_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 endforeach()
+
+# crowd.py starts this one. Under another name, bench/run.sh does not run it by itself.
+set_target_properties(bench_crowd PROPERTIES OUTPUT_NAME crowd_hosts)
+if(GRAPEVINE_UNITY)
+  set_target_properties(bench_crowd PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+endif()

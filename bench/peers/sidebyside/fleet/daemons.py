@@ -7,7 +7,7 @@ import re
 import signal
 import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from pathlib import Path
 
 from sidebyside import processes
@@ -52,7 +52,9 @@ def register(host: int) -> None:
 
 class Daemons:
     program: str
-    death: re.Pattern[bytes]  # In a log; it captures the number of the host.
+    # In a log; each captures the number of the host.
+    death: re.Pattern[bytes]
+    arrival: re.Pattern[bytes]
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -100,12 +102,18 @@ class Daemons:
                 for line in Path(f"/proc/{process.pid}/status").read_text().splitlines()
                 if line.startswith("RssAnon")]
 
-    def take_deaths(self, witnesses: Iterable[int]) -> set[int]:
-        """The hosts that any of these has logged as dead since the last call."""
+    def take_false_deaths(self, witnesses: Iterable[int], running: Container[int]) -> set[int]:
+        """The hosts that any witness has logged as dead since the last call, although they ran all
+        the time or had just returned."""
         dead = set()
         for host in witnesses:
             log = (self.folder / f"h{host}" / "log").read_bytes()
-            dead |= {int(found) for found in self.death.findall(log, self._read_bytes.get(host, 0))}
+            start = self._read_bytes.get(host, 0)
+            arrived = {int(found[1]): found.start()
+                       for found in reversed(list(self.arrival.finditer(log, start)))}
+            for found in self.death.finditer(log, start):
+                if int(found[1]) in running or arrived.get(int(found[1]), len(log)) < found.start():
+                    dead.add(int(found[1]))
             self._read_bytes[host] = len(log)
         return dead
 
@@ -113,6 +121,7 @@ class Daemons:
 class GrapevineDaemons(Daemons):
     program = os.path.abspath(os.environ["GRAPEVINE_BINARY"])
     death = re.compile(rb": h(\d+) died")
+    arrival = re.compile(rb": h(\d+) returned")
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
@@ -151,6 +160,7 @@ class AdmittedDaemons(GrapevineDaemons):
 class ConsulDaemons(Daemons):
     program = Consul.program
     death = re.compile(rb"EventMemberFailed: h(\d+) ")
+    arrival = re.compile(rb"EventMemberJoin: h(\d+) ")
 
     def arguments(self, host: int, folder: Path) -> list[str]:
         # On loopback, all connections come from one address.

@@ -118,7 +118,7 @@ def await_members(hosts: int, witnesses: range) -> None:
 
 
 def measure_row(row: Row, daemons: Daemons, watchers: Watchers, hosts: int) -> Result:
-    daemons.take_deaths(range(hosts))
+    daemons.take_false_deaths(range(hosts), ())
     watchers.missed.clear()
     watchers.withdrawn.clear()
     cpu, sent, began = daemons.cpu_seconds(), loopback_bytes(), time.monotonic()
@@ -130,7 +130,7 @@ def measure_row(row: Row, daemons: Daemons, watchers: Watchers, hosts: int) -> R
     time.sleep(max(0, watch_until - time.monotonic()))
     dropped = watchers.missed & set(row.healthy) | watchers.withdrawn & set(row.listed)
     return Result(row.name, None if right_at is None else right_at - began, len(dropped),
-                  len(daemons.take_deaths(row.running) & set(row.running)), cpu * 1000 / hosts,
+                  len(daemons.take_false_deaths(row.running, row.running)), cpu * 1000 / hosts,
                   sent / 1000 / hosts, statistics.median(daemons.heap_bytes()) / 1e6)
 
 
