@@ -312,6 +312,24 @@ TEST_F(Admitting, only_the_latest_hosts_repeat_their_claims_for_free) {
     EXPECT_EQ(sponsor.countersign(claim(0, kUses), in_time, batch).error(), Reason::used_up);
 }
 
+TEST_F(Admitting, sponsors_share_the_uses_that_they_have_heard_of) {
+    const auto second = crypto::Identity::from_seed(key(3));
+    const SecretTicket shared = issue_ticket(
+        chief, "prod",
+        {.expires_ms = 900'000, .uses = 2, .sponsors = {self.public_key(), second.public_key()}},
+        key(9));
+    const auto claim_of = [&](std::size_t host) {
+        return make_claim(shared, "prod", key(host), "a");
+    };
+    Sponsor other(ledger, second, {});
+    ledger.take(other.countersign(claim_of(1), in_time, batch).value());
+    EXPECT_EQ(entries.invitations().at(0).uses_left, 1U);
+    ledger.take(other.countersign(claim_of(2), in_time, batch).value());
+    EXPECT_EQ(entries.invitations().at(0).uses_left, 0U);
+    EXPECT_EQ(sponsor.countersign(claim_of(3), in_time, batch), std::unexpected(Reason::used_up));
+    EXPECT_TRUE(sponsor.countersign(claim_of(2), in_time, batch)) << "its first answer was lost";
+}
+
 TEST_F(Admitting, a_full_sponsor_forgets_only_expired_tickets) {
     ASSERT_TRUE(sponsor.countersign(claim(1), in_time, batch));
     std::vector<storage::Entry> rows = rows_of(batch);

@@ -52,7 +52,7 @@ struct Ticket {
     std::string names = "*";  ///< A pattern.
     std::int64_t issued_ms = 0;
     std::int64_t expires_ms = 0;
-    std::uint32_t uses = 1;  ///< For each sponsor.
+    std::uint32_t uses = 1;
     /// Its holder ignores earlier rulings about the mode, which an evicted host could replay.
     std::uint64_t mode_epoch = 0;
     std::vector<PublicKey> sponsors{};

@@ -187,30 +187,23 @@ Messages Register::entry_of(MemberId slot) const {
 }
 
 std::vector<Register::Invitation> Register::invitations() const {
-    struct Counted {
-        Invitation invitation;
-        std::array<std::uint32_t, kSponsorsMax> uses{};
-    };
-    std::map<MemberId, Counted> counted;
-    for (const auto& [slot, ticket] : tickets_) counted[slot].invitation.ticket = &ticket;
+    std::map<MemberId, Invitation> known;
+    for (const auto& [slot, ticket] : tickets_) known[slot].ticket = &ticket;
     for (const auto& [host, held] : ledger_.passes()) {
         if (ledger_.valid_pass(host) == nullptr) continue;
-        Counted& each = counted[held.ticket];
-        each.invitation.ticket = &held.pass.claim.ticket;
-        each.invitation.hosts.push_back(host);
-        ++each.uses.at(held.pass.sponsor);
+        known[held.ticket].ticket = &held.pass.claim.ticket;
+        known[held.ticket].hosts.push_back(host);
     }
+    const auto is_evicted = [&](const PublicKey& key) {
+        return ledger_.is_evicted(crypto::member_id_of(key));
+    };
     std::vector<Invitation> found;
-    for (auto& [slot, each] : counted) {
-        const Ticket& ticket = *each.invitation.ticket;
+    for (auto& [slot, each] : known) {
+        const Ticket& ticket = *each.ticket;
         if (ledger_.is_withdrawn(ticket)) continue;
-        for (std::size_t index = 0; index < ticket.sponsors.size(); ++index) {
-            if (ledger_.is_operator(ticket.author) &&
-                !ledger_.is_evicted(crypto::member_id_of(ticket.sponsors[index])))
-                each.invitation.uses_left +=
-                    ticket.uses - std::min(ticket.uses, each.uses.at(index));
-        }
-        found.push_back(std::move(each.invitation));
+        if (ledger_.is_operator(ticket.author) && !std::ranges::all_of(ticket.sponsors, is_evicted))
+            each.uses_left = ticket.uses - std::min<std::uint64_t>(ticket.uses, each.hosts.size());
+        found.push_back(std::move(each));
     }
     return found;
 }

@@ -22,8 +22,7 @@ public:
     struct Invitation {
         const Ticket* ticket = nullptr;  ///< Valid until the next change.
         std::vector<MemberId> hosts{};
-        /// Over all sponsors that are not evicted. A host can have cost a use at several sponsors,
-        /// so fewer may be left.
+        /// None if all sponsors are evicted.
         std::uint64_t uses_left = 0;
 
         [[nodiscard]] bool is_open(std::int64_t now_ms) const {

@@ -82,7 +82,12 @@ std::expected<void, Reason> Sponsor::count_use(const Claim& claim, const Situati
     if (uses.has_expired || later_ms >= ticket.expires_ms) return std::unexpected(Reason::expired);
     if (earlier_ms < ticket.issued_ms - kIssueToleranceMs) return std::unexpected(Reason::early);
     const bool is_repeated = std::ranges::count(uses.hosts, claim.key) > 0;
-    if (!is_repeated && uses.count >= ticket.uses) return std::unexpected(Reason::used_up);
+    const auto others = std::ranges::count_if(ledger_.passes(), [&](const auto& each) {
+        const Claim& held = each.second.pass.claim;
+        return held.ticket.key == ticket.key && held.key != claim.key;
+    });
+    if (!is_repeated && std::max(uses.count, static_cast<std::uint32_t>(others)) >= ticket.uses)
+        return std::unexpected(Reason::used_up);
     if (situation.is_name_taken) return std::unexpected(Reason::name_taken);
     if (is_repeated) return {};
     ++uses.count;

@@ -21,8 +21,9 @@ struct TicketUses {
 /// Turns claims into passes while their tickets are in time and have uses left.
 ///
 /// Readers cannot judge that: they cannot tell a late host from an old member that they never met.
-/// So a member that the ticket names judges it once. Each sponsor counts for itself, which needs no
-/// consensus. A repeated claim gets the same pass and costs no use.
+/// So a member that the ticket names judges it once. It counts its own passes and those that it
+/// has heard of. There is no consensus, so sponsors that do not hear each other can each give away
+/// all uses that are left. A repeated claim gets the same pass and costs no use.
 class Sponsor {
 public:
     struct Situation {

@@ -88,9 +88,8 @@ private:
             return std::unexpected(entered.error());
         const std::string id = admission::invitation_id(secret.ticket.key);
         const std::string words = fmt::format(
-            "for {}, {} will admit {} host{}{} with the role {}",
-            daemon::format_duration_ms(life_ms), fmt::join(named, " and "), uses,
-            uses > 1 ? "s" : "", named.size() > 1 ? " each" : "", safe_text(terms.role));
+            "for {}, {} will admit {} host{} with the role {}", daemon::format_duration_ms(life_ms),
+            fmt::join(named, " and "), uses, uses > 1 ? "s" : "", safe_text(terms.role));
         if (text_at(view, "mode") == "report")
             console_.err << "warning: until admission is enforced, the key in this invitation lets "
                             "every host in\n";
@@ -173,8 +172,7 @@ struct Invite : OverlayCommand {
                      NotEmpty{}};
     DurationOption expires{
         this, "--expires", "With admission: how long it is valid.", {.preset = "1h", .min = "1s"}};
-    NumberOption uses{this, "--uses N",
-                      "With admission: how many hosts each sponsor lets in. Default: 1.",
+    NumberOption uses{this, "--uses N", "With admission: how many hosts it lets in. Default: 1.",
                       Range{1, 1e9}};
     ListOption sponsors{this, "--sponsor HOST",
                         "With admission: a member that checks it, up to 3. Default: this host.",
