@@ -116,9 +116,6 @@ inline constexpr std::size_t kStoreWritesMax = 1024;
 /// Bytes of these writes; one may be larger.
 /// At the limit: the newest is refused, as by a full disk.
 inline constexpr std::size_t kStoreBytesMax = 64 * 1024 * 1024;
-/// Datagrams of one overlay that wait for a write on which they depend.
-/// At the limit: the newest is dropped and counted, as by a full network.
-inline constexpr std::size_t kHeldDatagramsMax = 1024;
 /// For this time, a repeated change of a counter with the same id counts once.
 /// At the limit: it counts again.
 inline constexpr std::uint64_t kReceiptLifetimeMs = 3'600'000;

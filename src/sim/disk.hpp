@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "base/time.hpp"
 #include "storage/batch.hpp"
 
 namespace grapevine::sim {
@@ -15,6 +16,11 @@ enum class Crash : std::uint8_t {
     power,      ///< The machine stops: no answer, and writes that were not flushed may be lost.
     torn,       ///< As `power`, and the first lost batch may be written in part or damaged.
     disk_lost,  ///< As `power`, and the host returns with an empty disk and a new identity.
+};
+
+struct DiskFaults {
+    Duration delay_max{};  ///< Each write takes a random time below this.
+    bool is_full = false;
 };
 
 /// The store of one host: what was written, and what of it would survive the loss of power. Writes

@@ -7,6 +7,7 @@
 
 #include "overlay/peers/record_cache.hpp"
 #include "sim/dice.hpp"
+#include "sim/write_driver.hpp"
 #include "storage/overlay_image.hpp"
 
 using namespace std::chrono_literals;
@@ -58,7 +59,10 @@ World::World(WorldConfig config)
     }
 }
 
-World::~World() = default;
+World::~World() {
+    // They use the world when they end.
+    for (Host& host : hosts_) host.write_driver.reset();
+}
 
 // -- Time --
 
@@ -131,6 +135,7 @@ overlay::Settings World::settings_for(HostIndex host) const {
     settings.addresses = {Network::endpoint_of(host)};
     settings.subscriber_topics = config_.subscriber_topics;
     settings.summarise = config_.summarise;
+    settings.is_written_later = config_.is_written_later;
     if (config_.has_multicast) settings.groups = {kGroup};
     for (HostIndex seed = 0; seed < config_.seeds && seed < hosts_.size(); ++seed) {
         if (seed == host) continue;
@@ -170,6 +175,11 @@ void World::start(HostIndex index, Identity identity) {
     ++host.life;
     host.actions_left = UINT64_MAX;
     trace_.happened(now_, index, "start");
+    if (config_.is_written_later) {
+        host.write_driver = std::make_unique<WriteDriver>(*this, index, std::string(kOverlayName),
+                                                          [&host] { host.overlay->written(); });
+        if (start.image.has_identity) writes(index).let_first_writes_fail();
+    }
     host.overlay =
         std::make_unique<overlay::Overlay>(settings_for(index), std::move(start), records_);
     host.member = membership(index).self();
@@ -197,6 +207,9 @@ void World::kill(HostIndex index, Crash crash) {
     trace_.happened(now_, index, "kill");
     statistics_.stopping(index, !host.is_leaving);
     checkers_.stopping(index, crash);
+    // Its disk is then behind what it knew, like a backup.
+    if (host.write_driver && !writes(index).is_confirmed()) checkers_.restored(index);
+    host.write_driver.reset();
     host.overlay.reset();
     host.asked.clear();
     host.socket.clear();
@@ -238,6 +251,10 @@ void World::leave(HostIndex index) {
     at(now_ + kFarewell, [this, index, life = host.life] {
         if (is_up(index) && hosts_[index].life == life) kill(index, Crash::process);
     });
+}
+
+storage::Writes& World::writes(HostIndex host) {
+    return hosts_[host].write_driver->writes();
 }
 
 void World::snapshot(HostIndex host) {
@@ -415,23 +432,26 @@ void World::drain(HostIndex index) {
     set_timer(index);
 }
 
+void World::transmit(HostIndex index, overlay::Overlay::Transmit transmit) {
+    if (++hosts_[index].sent_this_second > datagrams_per_second_max_) return storm(index);
+    statistics_.sent(index, transmit.bytes.size());
+    Datagram datagram{Network::endpoint_of(index), transmit.to, std::move(transmit.bytes)};
+    checkers_.sent(index, datagram);
+    if (config_.is_written_later && writes(index).must_wait(transmit.is_dependent))
+        return writes(index).hold([this, datagram] { network_.send(now_, datagram); });
+    network_.send(now_, std::move(datagram));
+}
+
 void World::execute(HostIndex index, overlay::Overlay::Action action) {
     using overlay::Overlay;
-    if (auto* transmit = std::get_if<Overlay::Transmit>(&action)) {
-        if (++hosts_[index].sent_this_second > datagrams_per_second_max_) {
-            return storm(index);
-        }
-        statistics_.sent(index, transmit->bytes.size());
-        Datagram datagram{Network::endpoint_of(index), transmit->to, std::move(transmit->bytes)};
-        checkers_.sent(index, datagram);
-        network_.send(now_, std::move(datagram));
-        return;
-    }
+    if (auto* sent = std::get_if<Overlay::Transmit>(&action))
+        return transmit(index, std::move(*sent));
     trace_.did(now_, index, action);
     if (const auto* spoken = std::get_if<Overlay::Announce>(&action)) {
         return announce(index, spoken->bytes);
     }
     if (const auto* persist = std::get_if<Overlay::Persist>(&action)) {
+        if (config_.is_written_later) return writes(index).write(persist->batch);
         if (config_.has_disks) hosts_[index].disk.apply(persist->batch);
     } else if (const auto* resolve_action = std::get_if<Overlay::Resolve>(&action)) {
         resolve(index, resolve_action->name);

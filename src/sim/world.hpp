@@ -21,6 +21,7 @@
 #include "sim/statistics.hpp"
 #include "sim/timers.hpp"
 #include "sim/trace.hpp"
+#include "storage/writes.hpp"
 
 // A second driver: it runs the overlays of many daemons in one thread, with virtual time, network,
 // disks and clocks. Like the daemon, it gives a machine one input, executes its actions and waits
@@ -30,6 +31,8 @@
 // One 64-bit seed determines everything: the same seed and the same calls give the same trace hash
 // on every machine, compiler and optimisation level.
 namespace grapevine::sim {
+
+class WriteDriver;
 
 struct WorldConfig {
     std::uint64_t seed = 1;
@@ -70,6 +73,9 @@ struct WorldConfig {
     bool is_checked = true;
     /// Off for a large world in which no host restarts: its disks take most of its memory.
     bool has_disks = true;
+    /// Overlays write through `storage::Writes`, as in the daemon, and meet the `DiskFaults`.
+    /// Otherwise each write happens at once.
+    bool is_written_later = false;
 };
 
 class World {
@@ -140,6 +146,9 @@ public:
     bool restore(HostIndex host);
     /// For what a daemon stores beside its overlay.
     [[nodiscard]] Disk& disk(HostIndex host) { return hosts_[host].disk; }
+    [[nodiscard]] DiskFaults& disk_faults(HostIndex host) { return hosts_[host].disk_faults; }
+    /// Of a host that is up, with `WorldConfig::is_written_later`.
+    [[nodiscard]] storage::Writes& writes(HostIndex host);
     /// Executes a command of a user: `call` gets the overlay and the time on its clock.
     template <typename Call>
     auto command(HostIndex host, std::string_view name, Call call) {
@@ -270,6 +279,8 @@ private:
         std::unique_ptr<overlay::Overlay> overlay;
         HostClock clock;
         Disk disk;
+        DiskFaults disk_faults;
+        std::unique_ptr<WriteDriver> write_driver;
         std::optional<Disk::Image> copy;
         MemberId member;
         Incarnation born_as;
@@ -304,6 +315,7 @@ private:
     /// Executes all actions of a host, then sets its timer.
     void drain(HostIndex host);
     void execute(HostIndex host, overlay::Overlay::Action action);
+    void transmit(HostIndex host, overlay::Overlay::Transmit transmit);
     bool copy_state(HostIndex index);
     bool answer_query(HostIndex host);
     void storm(HostIndex host);

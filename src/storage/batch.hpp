@@ -38,6 +38,11 @@ struct BucketChanges {
     Durability durability = Durability::lazy;
 
     [[nodiscard]] bool is_empty() const { return by_key.empty(); }
+    [[nodiscard]] Batch to_batch() const {
+        Batch batch{{}, durability};
+        for (const auto& [key, value] : by_key) batch.writes.push_back({bucket, key, value});
+        return batch;
+    }
 };
 
 /// A key of a bucket with its value.

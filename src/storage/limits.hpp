@@ -13,5 +13,8 @@ inline constexpr std::size_t kRetiredKeysMax = 64;
 /// Peers remembered on disk in case all seeds are gone.
 /// At the limit: a random choice is kept.
 inline constexpr std::size_t kPeerCacheMax = 128;
+/// Datagrams of one overlay that wait for a write on which they depend.
+/// At the limit: the newest is dropped and counted, as by a full network.
+inline constexpr std::size_t kHeldDatagramsMax = 1024;
 
 }  // namespace grapevine

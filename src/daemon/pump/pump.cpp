@@ -64,11 +64,11 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
         return pump->parts_->admin.summarise_later(statements, task);
     };
     settings.is_written_later = true;
-    pump->writes_.emplace(loop, settings.name, pump->sinks_.persist, pump->sinks_.persist_map,
-                          [pump = pump.get()] {
-                              pump->overlay_->written();
-                              pump->settle();
-                          });
+    pump->write_driver_.emplace(loop, settings.name, pump->sinks_, [pump = pump.get()] {
+        pump->overlay_->written();
+        pump->settle();
+    });
+    pump->writes_ = &pump->write_driver_->writes();
     if (start.image.has_identity) pump->writes_->let_first_writes_fail();
     pump->starting_ = Starting{bind, std::exchange(start.state.cells, {}), 0, std::move(clients)};
     pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),

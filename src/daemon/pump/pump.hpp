@@ -23,6 +23,7 @@
 #include "daemon/pump/queries/named_queries.hpp"
 #include "daemon/pump/queries/query_requests.hpp"
 #include "daemon/pump/queries/snapshot_reader.hpp"
+#include "daemon/pump/write_driver.hpp"
 #include "overlay/gossiperl/statistics.hpp"
 #include "overlay/join_watch.hpp"
 #include "overlay/overlay.hpp"
@@ -155,7 +156,8 @@ private:
     Instant armed_at_{};
     runtime::Timer farewell_timer_;
     std::vector<control::LogItem> news_;
-    std::optional<Writes> writes_;
+    std::optional<WriteDriver> write_driver_;
+    storage::Writes* writes_ = nullptr;  ///< Of `write_driver_`.
     control::LongTasks long_tasks_{
         [this](std::function<void()> step) { loop_.post_yielding(std::move(step)); },
         kLongTasksMax};

@@ -5,10 +5,11 @@
 #include "base/time.hpp"
 #include "control/log.hpp"
 #include "control/long_tasks.hpp"
-#include "daemon/pump/writes.hpp"
+#include "control/overlay.hpp"
 #include "overlay/overlay.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/loop.hpp"
+#include "storage/writes.hpp"
 
 namespace grapevine::daemon {
 
@@ -16,7 +17,7 @@ namespace grapevine::daemon {
 struct PumpContext {
     runtime::Loop& loop;
     grapevine::overlay::Overlay& overlay;
-    Writes& writes;
+    storage::Writes& writes;
     control::LongTasks& long_tasks;
     /// Performs the actions of the overlay. Call it after every input.
     std::function<void()> drain;

@@ -68,8 +68,12 @@ std::string receipt_key_of(const control::CountState& wanted) {
 }  // namespace
 
 void MapRequests::when_written(control::LongTasks::Done done) {
-    if (!rest_of_change_) return pump_.writes.when_written(std::move(done));
-    write_in_steps(std::exchange(rest_of_change_, nullptr), std::move(done));
+    if (rest_of_change_)
+        return write_in_steps(std::exchange(rest_of_change_, nullptr), std::move(done));
+    // A reply of `Writes` can be copied, because the lab's standard library has no other kind.
+    pump_.writes.when_written(
+        [shared = std::make_shared<control::LongTasks::Done>(std::move(done))](
+            Outcome<void> written) { (*shared)(std::move(written)); });
 }
 
 Outcome<control::StateEntryView> MapRequests::state(const std::string& key,

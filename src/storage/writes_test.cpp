@@ -1,34 +1,42 @@
-#include "daemon/pump/writes.hpp"
+#include "storage/writes.hpp"
 
 #include <deque>
 #include <gtest/gtest.h>
 
-#include "daemon/limits.hpp"
-#include "runtime/log.hpp"
-#include "runtime/testing.hpp"
+#include "storage/limits.hpp"
 #include "storage/state_image.hpp"
+
+namespace grapevine::storage::writes_test {
+namespace {
 
 using namespace std::chrono_literals;
 
-namespace grapevine::daemon::writes_test {
-namespace {
-
 const Refusal kFull{Refusal::Code::unavailable, "the disk is full", "", ""};
 
-storage::Batch flushed(const std::string& key) {
-    return {{{"overlay/a", key, Bytes{1}}}, storage::Durability::flush};
+Batch flushed(const std::string& key) {
+    return {{{"overlay/a", key, Bytes{1}}}, Durability::flush};
 }
-storage::Batch cell(const std::string& key, std::uint8_t value) {
-    return {{{storage::state_bucket_of("a"), key, Bytes{value}}}, storage::Durability::lazy};
+Batch cell(const std::string& key, std::uint8_t value) {
+    return {{{state_bucket_of("a"), key, Bytes{value}}}, Durability::lazy};
 }
 
 /// A disk that answers when it is told to.
-struct WritesTest : ::testing::Test {
-    WritesTest() {
-        runtime::log::redirect([](std::string_view) {});
+struct WritesTest : ::testing::Test, Writes::Driver {
+    [[nodiscard]] Instant now() const override { return time; }
+    void wake_at(Instant at) override { deadline = at; }
+    void persist(Batch batch, Writes::Reply done) override {
+        disk.emplace_back(std::move(batch), std::move(done));
     }
-    ~WritesTest() override { runtime::log::redirect({}); }
+    void persist_map(std::shared_ptr<const BucketChanges> changes, Writes::Reply done) override {
+        persist(changes->to_batch(), std::move(done));
+    }
+    void released() override {}
 
+    void pass(Duration duration) {
+        time += duration;
+        if (deadline <= time) writes.advance();
+        writes.check_invariants();
+    }
     void begin() {
         writes.write(flushed("identity"));
         answer({});
@@ -39,29 +47,17 @@ struct WritesTest : ::testing::Test {
         done(outcome);
     }
     /// What a user asks for, and what it is answered.
-    void change(const storage::Batch& batch) {
+    void change(const Batch& batch) {
         writes.collect([&] { writes.write(batch); });
         writes.when_written([this](Outcome<void> outcome) { answers.push_back(outcome); });
     }
 
-    runtime::Loop loop;
-    std::deque<std::pair<storage::Batch, control::Reply<void>>> disk;
+    Instant time{};
+    Instant deadline = kNever;
+    std::deque<std::pair<Batch, Writes::Reply>> disk;
     std::vector<Outcome<void>> answers;
-    int written = 0;
     int sent = 0;
-    Writes writes{loop,
-                  "a",
-                  [this](storage::Batch batch, control::Reply<void> done) {
-                      disk.emplace_back(std::move(batch), std::move(done));
-                  },
-                  [this](const auto& changes, control::Reply<void> done) {
-                      storage::Batch batch{{}, changes->durability};
-                      for (const auto& [key, value] : changes->by_key)
-                          batch.writes.push_back({changes->bucket, key, value});
-                      disk.emplace_back(std::move(batch), std::move(done));
-                  },
-                  [this] { ++written; },
-                  1ms};
+    Writes writes{*this, "a"};
 };
 
 TEST_F(WritesTest, nothing_is_sent_before_the_first_writes_are_on_the_disk) {
@@ -78,8 +74,10 @@ TEST_F(WritesTest, nothing_is_sent_before_the_first_writes_are_on_the_disk) {
 
 TEST_F(WritesTest, nothing_is_sent_if_one_of_the_first_writes_fails) {
     writes.write(flushed("identity"));
+    writes.write(flushed("incarnation"));
     writes.hold([this] { ++sent; });
     answer(std::unexpected(kFull));
+    answer({});
     EXPECT_EQ(sent, 0);
     EXPECT_TRUE(writes.must_wait(false));
 }
@@ -112,8 +110,10 @@ TEST_F(WritesTest, a_disk_that_does_not_answer_counts_as_one_that_failed) {
     begin();
     change(flushed("record"));
     writes.hold([this] { ++sent; });
-    while (answers.empty()) loop.run_for(1ms);
-    EXPECT_FALSE(answers[0]);
+    pass(Writes::kPatience - 1ms);
+    EXPECT_TRUE(answers.empty());
+    pass(1ms);
+    EXPECT_FALSE(answers.at(0));
     EXPECT_EQ(sent, 1);
     EXPECT_FALSE(writes.must_wait(true));
     EXPECT_TRUE(writes.failure());
@@ -150,12 +150,12 @@ TEST_F(WritesTest, changes_of_the_map_are_collected_while_one_write_is_under_way
 
 TEST_F(WritesTest, changes_of_the_map_that_nobody_waits_for_are_written_together_after_a_pause) {
     begin();
-    const Instant begun = loop.now();
     writes.write(cell("k", 1));
     writes.write(cell("l", 2));
+    pass(Writes::kMapPause - 1ms);
     EXPECT_TRUE(disk.empty());
-    ASSERT_TRUE(runtime::run_until(loop, [&] { return !disk.empty(); }));
-    EXPECT_GE(loop.now() - begun, Writes::kMapPause);
+    pass(1ms);
+    ASSERT_EQ(disk.size(), 1U);
     EXPECT_EQ(disk.front().first.writes.size(), 2U);
 }
 
@@ -182,7 +182,7 @@ TEST_F(WritesTest, what_the_disk_refused_of_the_map_comes_with_what_came_later) 
     EXPECT_TRUE(disk.empty()) << "not at once";
     writes.write(cell("l", 3));
     ASSERT_EQ(disk.size(), 1U);
-    const storage::Batch batch = disk.front().first;
+    const Batch batch = disk.front().first;
     ASSERT_EQ(batch.writes.size(), 2U);
     EXPECT_EQ(batch.writes[0].value, Bytes{1});
     EXPECT_EQ(batch.writes[1].value, Bytes{3});
@@ -205,9 +205,9 @@ TEST_F(WritesTest, the_map_is_flushed_only_if_a_user_waits) {
     writes.write(cell("theirs", 1));
     writes.write_map();
     change(cell("ours", 2));
-    EXPECT_EQ(disk.front().first.durability, storage::Durability::lazy);
+    EXPECT_EQ(disk.front().first.durability, Durability::lazy);
     answer({});
-    EXPECT_EQ(disk.front().first.durability, storage::Durability::flush);
+    EXPECT_EQ(disk.front().first.durability, Durability::flush);
     EXPECT_TRUE(answers.empty());
 }
 
@@ -226,5 +226,20 @@ TEST_F(WritesTest, a_change_that_repeats_a_refused_one_is_answered_when_that_is_
     EXPECT_EQ(answers.size(), 3U);
 }
 
+TEST_F(WritesTest, a_change_that_repeats_one_of_the_map_shares_its_outcome_and_its_flush) {
+    begin();
+    change(cell("k", 1));
+    change({});
+    EXPECT_TRUE(answers.empty());
+    answer(std::unexpected(kFull));
+    EXPECT_FALSE(answers.at(1));
+    pass(1s);
+    change({});
+    EXPECT_EQ(answers.size(), 2U);
+    EXPECT_EQ(disk.at(0).first.durability, Durability::flush);
+    answer({});
+    EXPECT_TRUE(answers.at(2));
+}
+
 }  // namespace
-}  // namespace grapevine::daemon::writes_test
+}  // namespace grapevine::storage::writes_test

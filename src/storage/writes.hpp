@@ -7,16 +7,15 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/error.hpp"
 #include "base/lifetime.hpp"
 #include "base/time.hpp"
-#include "control/overlay.hpp"
-#include "runtime/loop.hpp"
 #include "storage/batch.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::storage {
 
 /// What one native overlay writes to the disk. Nothing here waits for it. What depends on a write
 /// does: datagrams (`hold`), and answers to users (`when_written`).
@@ -33,6 +32,9 @@ namespace grapevine::daemon {
 /// that a restart never finds an older state than was acknowledged. A write of the map is
 /// flushed if a user waits for it. Other changes wait for kMapPause, so that the disk does not
 /// compete with their readers: the members that sent them have them.
+///
+/// It has no clock and no file. Requests carry no time and need a reply, so it reaches the outside
+/// through `Driver`, which the daemon and the simulator implement.
 class Writes {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(3);
@@ -45,14 +47,28 @@ public:
     /// So many changed cells are written without that pause, which keeps transactions short.
     static constexpr std::size_t kMapCellsEnough = 256;
 
-    using Persist = std::function<void(storage::Batch, control::Reply<void>)>;
-    using PersistMap =
-        std::function<void(std::shared_ptr<const storage::BucketChanges>, control::Reply<void>)>;
-    using Task = runtime::Loop::Task;
+    using Reply = std::function<void(Outcome<void>)>;
+    using Task = std::function<void()>;
 
-    /// `on_written` is called when no flushed write is under way any more.
-    Writes(runtime::Loop& loop, std::string overlay, Persist persist, PersistMap persist_map,
-           Task on_written, Duration patience = kPatience);
+    class Driver {
+    public:
+        virtual ~Driver() = default;
+        [[nodiscard]] virtual Instant now() const = 0;
+        /// Calls `advance` then. It replaces the earlier time, and kNever cancels that.
+        virtual void wake_at(Instant at) = 0;
+        /// These two reply after they have returned. The writes of each keep their order.
+        virtual void persist(Batch batch, Reply done) = 0;
+        virtual void persist_map(std::shared_ptr<const BucketChanges> changes, Reply done) = 0;
+        /// No datagram has to wait any more.
+        virtual void released() = 0;
+        /// Writing has begun to fail, or works again.
+        virtual void report(const std::optional<Refusal>& /*failure*/) {}
+        /// Frees these. Behind a slow disk they can be a million.
+        virtual void discard(std::shared_ptr<BucketChanges> /*changes*/) {}
+    };
+
+    /// `driver` outlives it.
+    Writes(Driver& driver, std::string overlay) : driver_(driver), overlay_(std::move(overlay)) {}
     /// Passes the remaining writes to the store.
     ~Writes();
     Writes(const Writes&) = delete;
@@ -62,9 +78,10 @@ public:
     /// and the protocol repairs that as it does for a state folder from a backup.
     void let_first_writes_fail() { may_first_fail_ = true; }
     [[nodiscard]] bool may_first_writes_fail() const { return may_first_fail_; }
-    void write(const storage::Batch& batch);
+    void write(const Batch& batch);
     /// Writes the collected changes of the map now, or after the write that is under way.
     void write_map();
+    void advance();
 
     /// What is written within `change` is what a user asked for.
     template <typename Change>
@@ -75,50 +92,51 @@ public:
         is_collecting_ = false;
     }
     /// Calls `done` when the last collected change is on the disk; see control::Overlay.
-    void when_written(std::move_only_function<void(Outcome<void>)> done);
+    void when_written(Reply done);
     /// Calls `done` when the disk has taken a flushed write; at once if it has taken a user's
     /// change of the map within kDiskProof. What cannot be repeated asks this first, so that a
     /// stalled disk refuses it unchanged.
-    void await_disk(control::Reply<void> done);
+    void await_disk(Reply done);
 
     /// Whether a datagram has to wait.
     [[nodiscard]] bool must_wait(bool is_dependent) const;
     /// Calls `send` when it need not wait for a write any more; never, if the first writes fail.
     void hold(Task send);
 
+    /// Whether all flushed writes outside the map are on the disk.
+    [[nodiscard]] bool is_confirmed() const { return unconfirmed_.empty(); }
     /// Why the last write failed, if it did.
     [[nodiscard]] const std::optional<Refusal>& failure() const { return failure_; }
     [[nodiscard]] std::uint64_t dropped() const { return dropped_; }
     [[nodiscard]] std::size_t held() const { return held_.size(); }
+    void check_invariants() const;
 
 private:
     struct Wanted {
         std::size_t open = 0;
         bool has_writes = false;
         Outcome<void> outcome;
-        std::move_only_function<void(Outcome<void>)> done;
+        Reply done;
     };
     using Wanting = std::vector<std::shared_ptr<Wanted>>;
 
     /// Counts a write as open until the result is called, which then calls `done`.
-    control::Reply<void> watch(control::Reply<void> done);
+    Reply watch(Reply done);
     void note(const Outcome<void>& written);
-    void write_batch(storage::Batch batch, const std::shared_ptr<Wanted>& wanted);
-    void collect_changes(const storage::Batch& batch);
-    std::shared_ptr<storage::BucketChanges> take_changes();
+    void write_batch(Batch batch, const std::shared_ptr<Wanted>& wanted);
+    void collect_changes(const Batch& batch);
+    std::shared_ptr<BucketChanges> take_changes();
     void write_map_when_due();
-    void map_written(const Wanting& wanting, const Outcome<void>& written);
+    void map_written(const Outcome<void>& written);
+    void await_earlier_writes(const std::shared_ptr<Wanted>& wanted);
     static void end(const std::shared_ptr<Wanted>& wanted, const Outcome<void>& written);
     void refuse_waiting(const Refusal& refusal);
     void release();
     void give_up();
+    void set_deadline(Instant& deadline, Instant at);
 
-    runtime::Loop& loop_;
+    Driver& driver_;
     std::string overlay_;
-    Persist persist_;
-    PersistMap persist_map_;
-    Task on_written_;
-    Duration patience_max_;
     std::size_t open_ = 0;      ///< Writes under way.
     std::size_t flushing_ = 0;  ///< Of these, flushed ones.
     bool may_first_fail_ = false;
@@ -136,14 +154,15 @@ private:
     std::shared_ptr<Wanted> change_;
     bool is_collecting_ = false;
     std::vector<std::weak_ptr<Wanted>> waiting_;  ///< Answers.
-    storage::BucketChanges changes_;              ///< Of the shared map.
+    BucketChanges changes_;                       ///< Of the shared map.
     Wanting wanting_;                             ///< Requests that wait for these changes.
     Instant map_planned_at_ = Instant::min();
     bool is_map_due_ = false;  ///< They wait only for `writing_`.
-    std::shared_ptr<storage::BucketChanges> writing_;
-    runtime::Timer patience_;
-    runtime::Timer map_timer_;  ///< Ends kMapPause, or the pause after a failure.
+    std::shared_ptr<BucketChanges> writing_;
+    Wanting writing_for_;            ///< Requests that wait for `writing_`.
+    Instant give_up_at_ = kNever;    ///< Ends kPatience.
+    Instant write_map_at_ = kNever;  ///< Ends kMapPause, or the pause after a failure.
     Lifetime lifetime_;
 };
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::storage
