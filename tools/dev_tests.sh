@@ -29,6 +29,14 @@ use_program() {
     export GRAPEVINE_BINARY=${PACKAGED:-$PWD/build/dev/grapevine}
 }
 
+# A daemon refuses writes when its disk does not answer for three seconds, and a real disk can stall
+# for longer after a build. So temporary files go to /dev/shm, if it has 2 GB and runs programs.
+use_memory_for_files() {
+    [[ -z ${TMPDIR:-} && -w /dev/shm ]] || return 0
+    [[ $(findmnt -no OPTIONS -T /dev/shm) != *noexec* ]] || return 0
+    (($(df -k --output=avail /dev/shm | tail -n 1) < 2000000)) || export TMPDIR=/dev/shm
+}
+
 step_layers() {
     run_logged python3 -B tools/check_layers.py
     run_logged python3 -B tools/check_layers_test.py
@@ -80,12 +88,14 @@ step_sanitizers() { build asan; }
 # Unit tests that may read a real clock.
 step_unit() {
     build dev gv_tests
+    use_memory_for_files
     run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'system|simulated|heavy'
 }
 
 # The same, and some whole daemons, under the sanitizers.
 step_asan() {
     build asan
+    use_memory_for_files
     # One more, because daemons wait more than they work.
     ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 CTEST_SECONDS=$SANITIZED_SECONDS \
         run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated'
@@ -133,6 +143,7 @@ step_heavy() {
 step_web() {
     use_program
     run_logged tools/npm_packages.sh
+    use_memory_for_files
     run_logged npm --prefix web test
     GRAPEVINE=$GRAPEVINE_BINARY run_logged npm --prefix web run e2e
 }
@@ -140,6 +151,7 @@ step_web() {
 # What has threads: the runtime, and whole daemons.
 step_tsan() {
     build tsan
+    use_memory_for_files
     TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 CTEST_SECONDS=$SANITIZED_SECONDS \
         run_ctest --test-dir build/tsan -j $((2 * JOBS)) -L 'threads|system'
 }
@@ -215,6 +227,7 @@ step_determinism() {
 step_system() {
     build dev grapevine grapevine-maelstrom grapevine-portable example_rumor
     run_logged tests/clients/build.sh python grpc-python
+    use_memory_for_files
     # They wait more than they work.
     run_ctest --test-dir build/dev -j $((2 * JOBS + 1)) -L system
 }
@@ -222,6 +235,7 @@ step_system() {
 # Our libraries: installed as users install them, and run against real daemons.
 test_libraries() {
     use_program
+    [[ ${1:-} == --only-lint ]] || use_memory_for_files
     JOBS=$JOBS run_logged python3 -B clients/conformance/run.py "$@"
     fail_if_left_out
 }
