@@ -99,6 +99,22 @@ TEST(Overload, an_observer_with_late_timers_and_a_backlog_declares_a_death_later
     EXPECT_FALSE(stage.times_of<Detector::Declared>().empty());
 }
 
+TEST(Overload, an_answer_counts_although_the_observer_has_been_late_since_its_ping) {
+    testing::Silence silence(100, testing::Stage::Witness::says_dead);
+    testing::Stage& stage = silence.stage;
+    while (stage.pings(silence.subject, false).empty()) stage.run_until(stage.rings.deadline());
+    wire::Ack answer;
+    for (const auto& [to, ping] : stage.sent<wire::Ping>()) {
+        if (to == silence.subject) answer.sequence = ping.sequence;
+    }
+    stage.advance(stage.now + 1s);
+    stage.hear(silence.subject, answer);
+    const auto is_of_subject = [&](const Detector::Answered& each) {
+        return each.member == silence.subject;
+    };
+    EXPECT_EQ(stage.times_of<Detector::Answered>(is_of_subject).size(), 1U);
+}
+
 TEST(Overload, only_a_rush_of_arrivals_in_a_large_group_delays_a_death_and_not_for_ever) {
     const auto declared_at = [](std::uint64_t members, Duration gap) {
         testing::Stage stage(members);

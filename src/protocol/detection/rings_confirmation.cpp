@@ -37,19 +37,18 @@ bool Rings::begin_confirmation(Instant now, MemberId subject, Cause cause) {
     if (confirmation_of(subject) != nullptr) return true;
     if (confirmations_.size() >= kConfirmationsMax) return false;
     ++counters_.confirmations;
-    confirmations_.push_back({.subject = subject, .cause = cause, .began_at = now});
+    confirmations_.push_back(
+        {.subject = subject, .cause = cause, .began_at = now, .sequence = next_sequence(kNoRing)});
     restart(now, confirmations_.back());
     return true;
 }
 
 void Rings::restart(Instant now, Confirmation& confirmation) {
-    const MemberId subject = confirmation.subject;
-    const Cause cause = confirmation.cause;
-    const Instant began_at = confirmation.began_at;
-    confirmation = {.subject = subject,
-                    .cause = cause,
-                    .began_at = began_at,
-                    .sequence = next_sequence(kNoRing)};
+    // The sequence stays, so that a slow member's answer to an earlier ping still counts.
+    confirmation = {.subject = confirmation.subject,
+                    .cause = confirmation.cause,
+                    .began_at = confirmation.began_at,
+                    .sequence = confirmation.sequence};
     confirmation.pings_left = kRetries;
     step(now, confirmation);
 }
