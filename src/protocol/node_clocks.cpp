@@ -70,6 +70,8 @@ bool Node::settle_clocks(Instant now) {
 }
 
 void Node::hear_clock(Instant now, const Gather::Asked& asked) {
+    // In an overload, a question can have waited so long that its clock seems to be behind.
+    if (slowdown_ > 1) return;
     const auto event = decode_trace_question(asked.body);
     if (!event || event->stream.epoch != Epoch(0) || wall_zero_us_ == 0) return;
     if (event->sequence.value() > kTraceWallMaxUs / kMicrosPerMilli) return;

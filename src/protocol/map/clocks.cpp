@@ -78,8 +78,15 @@ void Clocks::measured(Instant now, const OffsetsMs& offsets) {
     if (!asked_) return;
     const Asked asked = *asked_;
     asked_.reset();
-    // If this process was stopped, the answers have waited in its socket for an unknown time.
-    if (asked.is_void || now - asked.at > 2 * kTimeout) return check_soon(now);
+    if (asked.is_void) return check_soon(now);
+    // If this process was stopped, the answers have waited in its socket for an unknown time. That
+    // is no reason to ask the referees, or all members of an overloaded group would flood them.
+    if (now - asked.at > 2 * kTimeout) {
+        has_reason_ = has_reason_ || !asked.referees.empty();
+        next_check_ = std::min(next_check_, now + pause_);
+        pause_ = std::min(2 * pause_, kPauseMax);
+        return;
+    }
     if (asked.referees.empty()) {
         next_check_ = std::min(next_check_, now + kRoutineInterval);
         for (const auto& [member, offset_ms] : offsets) heard(now, member, offset_ms);

@@ -59,6 +59,16 @@ TEST_F(ClocksTest, right_clocks_cost_one_question_a_minute) {
     EXPECT_TRUE(clocks.differing().empty());
 }
 
+TEST_F(ClocksTest, a_check_that_ends_late_is_repeated_without_the_referees) {
+    meet({0, 0, 0});
+    clocks.advance(now = clocks.deadline());
+    ASSERT_TRUE(clocks.poll());
+    clocks.measured(now += 20s, {{MemberId(2), -20'000}});
+    questions = 0;
+    pass(Clocks::kPauseMin);
+    EXPECT_EQ(questions, 1U);
+}
+
 TEST_F(ClocksTest, a_clock_beyond_the_tolerance_follows_the_median) {
     meet({Clocks::kToleranceMs + 1, Clocks::kToleranceMs + 2});
     EXPECT_EQ(clocks.correction_ms(), Clocks::kToleranceMs + 1);
