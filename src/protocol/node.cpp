@@ -215,6 +215,7 @@ void Node::advance(Instant now) {
     if (is_state_told()) advance(state_events_, now);
     advance(gather_, now);
     advance(aggregates_, now);
+    record_requests_.expire(now);
     if (now >= catch_up_) {
         catch_up_ = kNever;
         for (const MemberId peer : zones_.pick(random_, 1)) begin_sync(now, peer);

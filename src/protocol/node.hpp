@@ -39,6 +39,7 @@
 #include "protocol/records/records.hpp"
 #include "protocol/rumor/rumors.hpp"
 #include "protocol/sync/reconciler.hpp"
+#include "protocol/sync/record_requests.hpp"
 #include "protocol/zones.hpp"
 #include "wire/limits.hpp"
 #include "wire/messages.hpp"
@@ -401,6 +402,7 @@ private:
     Instant next_near_{};
     Records records_;
     Reconciler reconciler_;
+    RecordRequests record_requests_;
     Rumors rumors_;
     Events events_;
     Channels channels_;

@@ -30,6 +30,8 @@ void Node::begin_sync(Instant now, MemberId peer) {
 }
 
 void Node::handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest) {
+    // Our entries would make the peer send the records that are on their way.
+    if (record_requests_.are_many(now)) return;
     std::vector<std::uint8_t> buckets = reconciler_.differing(digest.buckets);
     // A member that starts meets many at once, and each would send it the same records.
     const auto is_lacking = [&](std::uint8_t bucket) { return reconciler_.buckets()[bucket] == 0; };
@@ -74,6 +76,8 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
             continue;
         }
         if (mine == nullptr || mine->record->incarnation < entry.incarnation) {
+            if (!record_requests_.admit(now, entry.member, slowdown_ * config_.sync_interval))
+                continue;
             item.wants_record = true;
         } else if (held == nullptr || mine->record->incarnation > entry.incarnation) {
             repair(from,

@@ -35,6 +35,29 @@ TEST(Scale, members_by_hundreds_start_converge_and_are_cheap) {
     start_together(256, 2s, 30s);
 }
 
+TEST(Scale, a_slow_daemon_that_restarts_does_not_get_all_records_from_each_cached_peer) {
+    constexpr HostIndex kLast = 99;
+    World world(world_config(kLast + 1, protocol::Profile::lan, 1));
+    ASSERT_TRUE(start_and_converge(world));
+    world.run_for(20s);
+    const auto pushed = [&] {
+        std::uint64_t sum = 0;
+        for (HostIndex host = 0; host < kLast; ++host)
+            sum += world.overlay(host).node().counters().records_pushed;
+        return sum;
+    };
+    const std::uint64_t before = pushed();
+    world.kill(kLast, Crash::process);
+    world.start(kLast);
+    // So it reads the answers of all its peers together.
+    for (int turn = 0; turn < 10; ++turn) {
+        world.stall(kLast, 20ms);
+        world.run_for(20ms);
+    }
+    EXPECT_TRUE(world.run_until([&] { return world.has_converged(); }, 5s));
+    EXPECT_LE(pushed() - before, 4 * kLast);
+}
+
 TEST(Scale, a_thousand_members_start_converge_and_are_cheap) {
     if (!grapevine::testing::is_soak()) GTEST_SKIP() << "takes a minute: GRAPEVINE_SOAK=1";
     start_together(1024, 2s, 30s);
