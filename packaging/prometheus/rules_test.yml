@@ -231,3 +231,18 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="GrapevineUnwatched"}', value: 16}
+
+  - name: an alert stays while the halves of a split are the larger one in turn, but not for a small side
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 4x4 3x4 4x4 2x5}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 4x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_alert_since_seconds{instance="a", overlay="o", incident="service_down:db"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="service_down:db", alert="service_down", subject="db"}', values: 1x20}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 15}
