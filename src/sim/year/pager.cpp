@@ -48,12 +48,13 @@ std::optional<std::set<Pager::Alert>> Pager::scrape() {
     const std::uint64_t most = std::ranges::max(views, {}, &control::StatusView::members)->members;
     std::set<Alert> alerts;
     for (const control::StatusView* view : views) {
-        // Except for testimony, only the daemons that reach the most members count.
+        // Except for testimony, only the daemons that reach the most members raise an alert.
         const bool counts = view->members == most;
         for (const control::CriticalAlert& alert : view->alerts) {
             const Alert critical{{alert.kind, alert.service}, alert.id};
             const bool is_reported = alert.is_due && (counts || alert.is_testified);
-            if (is_reported || (counts && alerts_.contains(critical))) alerts.insert(critical);
+            if (is_reported || (2 * view->members > most && alerts_.contains(critical)))
+                alerts.insert(critical);
         }
         if (counts) add_warnings(*view, alerts);
     }
