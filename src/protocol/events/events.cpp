@@ -341,6 +341,9 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
         // Without digests, a member that offers an event has seen that we lack it.
         if (offer && !config_.has_frontier_digests) first = std::max<std::uint64_t>(known, 1);
         if (replay_ == Replay::retained && offer) first = offer->lowest.value();
+        // A newcomer publishes its first event before it knows all members, and no digest would
+        // show that we lack it. If it is no longer retained, one denial ends the wait.
+        if (known == 2 && !config_.has_frontier_digests) first = 1;
         const Duration quiet = kCatchUpIntervals * config_.frontier_interval;
         catch_up_end_ = std::min(catch_up_limit_, now + quiet);
     }

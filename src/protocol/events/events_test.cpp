@@ -238,6 +238,25 @@ TEST(Events, without_digests_an_offer_opens_the_stream_with_the_event_that_it_sh
     EXPECT_EQ(f.delivered[0]->sequence, EventSequence{7});
 }
 
+TEST(Events, without_digests_the_second_event_waits_until_the_first_arrives_or_is_denied) {
+    for (const bool is_retained : {true, false}) {
+        Fixture f;
+        f.config.has_frontier_digests = false;
+        f.events =
+            std::make_unique<Events>(kSelf, Epoch{5}, f.config, f.peers, 1, Events::Replay::none);
+        f.hear(at(100s), kPublisher, fragment(2));
+        const Instant asked = at(100s + f.config.repair_delay * 5 / 4);
+        f.advance_to(asked);
+        ASSERT_FALSE(f.sent_of<wire::EventRequest>().empty());
+        EXPECT_TRUE(f.delivered.empty());
+        is_retained ? f.hear(asked, kPublisher, fragment(1))
+                    : f.hear(asked, kPublisher, frontier(2, 2));
+        f.advance_to(asked + f.config.repair_retry * 5 / 4);
+        EXPECT_EQ(f.delivered.size(), is_retained ? 2U : 1U);
+        EXPECT_TRUE(f.gaps.empty());
+    }
+}
+
 TEST(Events, garbage_is_counted_and_changes_nothing) {
     Fixture f;
     EventFragment bad = fragment(1);
