@@ -1,15 +1,18 @@
 // Estimates by a hundred members over a bad network, against the error that they state.
 #include <cmath>
 #include <gtest/gtest.h>
-#include <iostream>
 #include <string>
 
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
+using grapevine::testing::Samples;
+using grapevine::testing::share_is_at_most;
+using grapevine::testing::StandardDeviation;
 
 namespace grapevine::sim::aggregates_heavy_test {
 namespace {
@@ -38,28 +41,32 @@ Estimate ask(World& world, Method method, Of of, const std::string& key) {
     return *world.estimated(0, *run);
 }
 
-/// Deviations over many seeds against what was stated: half as large, and never twice as large.
+/// Deviations over many seeds against what was stated: half as large, and hardly ever twice as
+/// large.
 class Deviation {
 public:
     void add(const Estimate& estimate, double truth) {
         ASSERT_TRUE(estimate.value);
         const double deviation = *estimate.value / truth - 1;
-        EXPECT_LE(std::abs(deviation), 2 * estimate.error) << *estimate.value;
+        if (std::abs(deviation) > 2 * estimate.error) ++far_count_;
         squares_ += deviation * deviation;
         stated_ += estimate.error;
         ++count_;
     }
-    void expect_as_stated(const char* name) const {
-        const double measured = std::sqrt(squares_ / count_);
-        std::cout << name << ": " << measured << " measured, " << stated_ / count_ << " stated\n";
-        // The deviation of n samples is itself off by one in sqrt(2 n): three of these.
-        EXPECT_LE(measured, (1 + 3 / std::sqrt(2.0 * count_)) * stated_ / count_ / 2);
+    void expect_as_stated(const std::string& name) const {
+        Samples ratio(name + ", measured deviation / half the stated error");
+        ratio.add(std::sqrt(squares_ / count_) / (stated_ / count_ / 2));
+        // The deviation of n samples is itself off by one in sqrt(2 n).
+        EXPECT_TRUE(ratio.mean_is_at_most(1, StandardDeviation{1 / std::sqrt(2.0 * count_)}));
+        // Twice the stated error is four standard deviations.
+        EXPECT_TRUE(share_is_at_most(name + ", off by twice the error", far_count_, count_, 1e-4));
     }
 
 private:
     double squares_ = 0;
     double stated_ = 0;
     int count_ = 0;
+    int far_count_ = 0;
 };
 
 TEST(Estimates, of_100_members_at_ten_percent_loss_are_as_wrong_as_they_say) {

@@ -6,10 +6,14 @@
 
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
+using grapevine::testing::Samples;
+using grapevine::testing::share_is_at_most;
+using grapevine::testing::StandardDeviation;
 
 namespace grapevine::sim::detection_heavy_test {
 namespace {
@@ -120,7 +124,7 @@ TEST(Detection, a_member_stopped_for_ten_seconds_is_hardly_ever_declared_dead_in
         deaths += deaths_by_stalls(protocol::Profile::wan, 10s, seed);
         stalls += kStalls;
     });
-    EXPECT_LE(deaths, 1 + stalls / 300);
+    EXPECT_TRUE(share_is_at_most("stops taken for a death", deaths, stalls, 1.0 / 300));
 }
 // The other side of these bounds.
 TEST(Detection, a_member_stopped_for_a_minute_is_declared_dead_and_comes_back) {
@@ -136,14 +140,18 @@ TEST(Detection, a_member_stopped_for_a_minute_is_declared_dead_and_comes_back) {
 // One member hears a fifth of what is sent to it. It may be removed, but must not flap: dead and
 // back, dead and back, at more than once a minute.
 TEST(Detection, a_nearly_deaf_member_does_not_flap) {
-    for_each_seed(3, [](std::uint64_t seed) {
+    Samples deaths("deaths in five minutes");
+    for_each_seed(3, [&](std::uint64_t seed) {
         World world(world_config(32, kLan, seed));
         ASSERT_TRUE(start_and_converge(world));
         world.network().set_inbound_loss(5, 0.8);
         world.run_for(300s);
-        EXPECT_LE(world.statistics().false_deaths(), 5U);
+        deaths.add(static_cast<double>(world.statistics().false_deaths()));
+        // Three deaths at once, and one after each hold: 15 s, 30 s, and four times 60 s.
+        EXPECT_LE(world.statistics().false_deaths(), 9U);
         EXPECT_EQ(violations_of(world), "");
     });
+    EXPECT_TRUE(deaths.mean_is_at_most(5, StandardDeviation{1.7}));  // Of 17 seeds.
 }
 
 }  // namespace

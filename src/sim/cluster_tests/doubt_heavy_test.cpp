@@ -5,10 +5,12 @@
 
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
+using grapevine::testing::share_is_at_most;
 
 namespace grapevine::sim::doubt_heavy_test {
 namespace {
@@ -123,13 +125,16 @@ std::size_t told_as_one(std::uint64_t seed) {
 }
 
 TEST(Together, the_failure_of_a_rack_is_one_event) {
-    std::size_t as_one = 0;
-    std::size_t survivors = 0;
+    constexpr std::size_t kSurvivors = 40;
+    std::size_t split = 0;
+    std::size_t racks = 0;
     for_each_seed(5, [&](std::uint64_t seed) {
-        as_one += told_as_one(seed);
-        survivors += 40;
+        split += kSurvivors - told_as_one(seed);
+        ++racks;
     });
-    EXPECT_GE(as_one * 100, survivors * 95) << as_one << " of " << survivors;
+    // One late death splits the report for nearly all survivors, so each rack is one trial.
+    EXPECT_TRUE(share_is_at_most("racks reported in parts", (split + kSurvivors / 2) / kSurvivors,
+                                 racks, 0.05));
 }
 
 TEST(Together, a_single_crash_is_told_when_it_is_known) {

@@ -8,11 +8,14 @@
 #include "protocol/query/query.hpp"
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
 using grapevine::testing::is_soak;
+using grapevine::testing::Samples;
+using grapevine::testing::share_is_at_most;
 
 namespace grapevine::sim::queries_heavy_test {
 namespace {
@@ -77,11 +80,12 @@ TEST(Queries, of_100_members_at_ten_percent_loss_answer_in_two_seconds_or_are_na
         silent += gathered.silent.size();
     });
     // Five questions fit into the time, and each is answered with .9^2: (1 - .81)^5 = 1 in 4,000.
-    std::cout << silent << " of " << asked << " were silent\n";
-    EXPECT_LE(silent, asked / 1000 + 1);
+    EXPECT_TRUE(share_is_at_most("silent members", silent, asked, 0.001));
 }
 
 TEST(Queries, whose_answers_make_a_megabyte_end_in_two_seconds_at_ten_percent_loss) {
+    std::size_t missing = 0;
+    std::size_t asked = 0;
     for_each_seed(2, [&](std::uint64_t seed) {
         WorldConfig config = world_config(100, kFast, seed);
         config.is_checked = false;
@@ -93,9 +97,11 @@ TEST(Queries, whose_answers_make_a_megabyte_end_in_two_seconds_at_ten_percent_lo
         bad.loss = 0.1;
         world.network().configure(bad);
         const auto& gathered = ask(world, 2s);
-        EXPECT_GE(gathered.answers.size(), 98U) << gathered.silent.size() << " silent";
+        asked += world.size();
+        missing += world.size() - gathered.answers.size();
         for (const auto& answer : gathered.answers) EXPECT_EQ(answer.body.size(), kEach + 1);
     });
+    EXPECT_TRUE(share_is_at_most("missing answers", missing, asked, 0.02));
 }
 
 TEST(Queries, one_member_may_answer_with_as_much_as_an_answer_holds) {
@@ -111,7 +117,8 @@ TEST(Queries, one_member_may_answer_with_as_much_as_an_answer_holds) {
 }
 
 TEST(Queries, of_a_megabyte_one_after_the_other_do_not_disturb_detection) {
-    for_each_seed(1, [](std::uint64_t seed) {
+    Samples known("seconds until all know");
+    for_each_seed(1, [&](std::uint64_t seed) {
         WorldConfig config = world_config(100, kFast, seed);
         World world(config);
         ASSERT_TRUE(start_and_converge(world));
@@ -143,24 +150,20 @@ TEST(Queries, of_a_megabyte_one_after_the_other_do_not_disturb_detection) {
             ASSERT_TRUE(world.run_until([&] { return world.has_converged(); }, 20s, 100ms))
                 << world.why_not_converged();
         }
-        std::vector<Duration> last;
+        ASSERT_EQ(std::ssize(world.statistics().detections()), kills);
         for (const Detection& detection : world.statistics().detections()) {
             EXPECT_EQ(detection.informed, detection.observers);
-            if (detection.last) last.push_back(*detection.last);
+            ASSERT_TRUE(detection.last);
+            known.add(seconds(*detection.last));
         }
-        std::ranges::sort(last);
-        ASSERT_EQ(last.size(), static_cast<std::size_t>(kills));
-        const Duration p50 = last[last.size() / 2];
-        const Duration p99 = last[(last.size() - 1) * 99 / 100];
-        std::cout << queries << " queries, " << answers << " answers; known to all p50 "
-                  << seconds(p50) << " s, p99 " << seconds(p99) << '\n';
-        // What the rings promise without any (rings_heavy_test.cpp).
-        EXPECT_LE(p50, 550ms);
-        EXPECT_LE(p99, 850ms);
+        std::cout << queries << " queries, " << answers << " answers\n";
         EXPECT_GE(queries, static_cast<std::uint64_t>(kills));
         EXPECT_EQ(world.statistics().false_deaths(), 0U);
         EXPECT_EQ(violations_of(world), "");
     });
+    // What the rings promise without any queries (rings_heavy_test.cpp).
+    EXPECT_TRUE(known.quantile_is_at_most(0.5, seconds(550ms)));
+    EXPECT_TRUE(known.quantile_is_at_most(0.99, seconds(850ms)));
 }
 
 }  // namespace

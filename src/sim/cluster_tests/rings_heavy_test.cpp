@@ -6,11 +6,13 @@
 
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
 using grapevine::testing::is_soak;
+using grapevine::testing::Samples;
 
 namespace grapevine::sim::rings_heavy_test {
 namespace {
@@ -69,7 +71,8 @@ struct Promise {
     double bytes;
 };
 
-void expect_known_in_time(WorldConfig config, int kills, Promise promise) {
+/// Adds the time until all know of each crash to `known`.
+void measure_crashes(WorldConfig config, int kills, Promise promise, Samples& known) {
     config.is_checked = config.hosts <= 512;  // What costs N^2 is left to the smaller worlds.
     World world(config);
     ASSERT_TRUE(start_and_converge(world));
@@ -78,10 +81,7 @@ void expect_known_in_time(WorldConfig config, int kills, Promise promise) {
     EXPECT_GE(price, 100) << "nobody can watch for less";
     const Times times = kill_one_by_one(world, kills, Crash::power);
     ASSERT_EQ(times.last.size(), static_cast<std::size_t>(kills));
-    // The median of 15 crashes differs by a tenth from seed to seed. Larger samples get no margin.
-    const Duration margin = kills <= 15 ? promise.p50 / 10 : Duration();
-    EXPECT_LE(times.last_quantile(0.5), promise.p50 + margin) << times;
-    EXPECT_LE(times.last_quantile(0.99), promise.p99) << times;
+    for (const Duration time : times.last) known.add(seconds(time));
     // No verdict without three pings that had their time and a burst of five.
     const protocol::ProtocolConfig& protocol = config.protocol;
     EXPECT_GE(times.first.front(),
@@ -91,6 +91,17 @@ void expect_known_in_time(WorldConfig config, int kills, Promise promise) {
     EXPECT_EQ(violations_of(world), "");
     ::testing::Test::RecordProperty("bytes_per_second", std::to_string(price));
     std::cout << config.hosts << " members: " << times << "; " << price << " bytes a second\n";
+}
+
+void expect_kept(Promise promise, const Samples& known) {
+    EXPECT_TRUE(known.quantile_is_at_most(0.5, seconds(promise.p50)));
+    EXPECT_TRUE(known.quantile_is_at_most(0.99, seconds(promise.p99)));
+}
+
+void expect_known_in_time(const WorldConfig& config, int kills, Promise promise) {
+    Samples known("seconds until all know");
+    measure_crashes(config, kills, promise, known);
+    expect_kept(promise, known);
 }
 
 constexpr Promise kHalfSecond = {550ms, 850ms, 1500};
@@ -109,14 +120,18 @@ WorldConfig slow_rings(std::size_t hosts, std::uint64_t seed) {
 }
 
 TEST(Rings, a_crash_among_128_is_known_to_all_in_half_a_second) {
-    for_each_seed(1, [](std::uint64_t seed) {
-        expect_known_in_time(world_config(128, kFast, seed), is_soak() ? 100 : 15, kHalfSecond);
+    Samples known("seconds until all know");
+    for_each_seed(1, [&](std::uint64_t seed) {
+        measure_crashes(world_config(128, kFast, seed), is_soak() ? 100 : 15, kHalfSecond, known);
     });
+    expect_kept(kHalfSecond, known);
 }
 TEST(Rings, with_a_period_of_a_second_it_costs_half_and_takes_a_little_longer) {
-    for_each_seed(1, [](std::uint64_t seed) {
-        expect_known_in_time(slow_rings(128, seed), is_soak() ? 100 : 15, kSecond);
+    Samples known("seconds until all know");
+    for_each_seed(1, [&](std::uint64_t seed) {
+        measure_crashes(slow_rings(128, seed), is_soak() ? 100 : 15, kSecond, known);
     });
+    expect_kept(kSecond, known);
 }
 TEST(Rings, a_crash_among_512_is_known_as_soon) {
     if (!is_soak()) GTEST_SKIP() << "takes a minute: GRAPEVINE_SOAK=1";
@@ -132,16 +147,18 @@ TEST(Rings, a_crash_among_2048_is_known_as_soon) {
 
 // The host lives and says that nobody listens.
 TEST(Rings, the_end_of_a_process_among_100_is_known_to_all_within_350_ms) {
-    for_each_seed(1, [](std::uint64_t seed) {
+    Samples known("seconds until all know");
+    for_each_seed(1, [&](std::uint64_t seed) {
         World world(world_config(100, kFast, seed));
         ASSERT_TRUE(start_and_converge(world));
         const Times times = kill_one_by_one(world, is_soak() ? 100 : 15, Crash::process);
-        EXPECT_LE(times.last_quantile(0.99), 350ms) << times;
+        for (const Duration time : times.last) known.add(seconds(time));
         EXPECT_GE(times.first.front(), 2 * world.config().protocol.burst_gap) << times;
         EXPECT_EQ(world.statistics().false_deaths(), 0U);
         EXPECT_EQ(violations_of(world), "");
         std::cout << "process: " << times << '\n';
     });
+    EXPECT_TRUE(known.quantile_is_at_most(0.99, seconds(350ms)));
 }
 
 TEST(Rings, no_word_of_a_kernel_kills_who_lives) {

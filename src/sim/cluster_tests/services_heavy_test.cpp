@@ -10,11 +10,14 @@
 #include "service/catalogue.hpp"
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
 using grapevine::testing::is_soak;
+using grapevine::testing::Samples;
+using grapevine::testing::StandardDeviation;
 
 namespace grapevine::sim::services_heavy_test {
 namespace {
@@ -156,7 +159,10 @@ TEST(Services, are_known_everywhere_in_seconds_without_ghosts_after_loss_and_par
     });
 }
 
-void expect_low_costs(std::uint64_t seed) {
+/// Bytes that a host sends for one change in the group.
+constexpr double kPriceMax = 200;
+
+void measure_costs(std::uint64_t seed, Samples& prices) {
     constexpr std::size_t kHosts = 100;
     constexpr Duration kTime = 20s;
     constexpr int kChanges = 40;
@@ -184,10 +190,9 @@ void expect_low_costs(std::uint64_t seed) {
     };
     // The shared tree can need more than one round to form. Until then grafts, duplicates and
     // comparisons add to the price, but do not double it.
-    constexpr double kPriceMax = 200;
-    constexpr std::uint32_t kRoundsMax = 5;
-    double price = kPriceMax;
-    for (std::uint32_t round = 1; round <= kRoundsMax && price >= kPriceMax; ++round) {
+    constexpr std::uint32_t kRounds = 3;
+    double price = 0;
+    for (std::uint32_t round = 1; round <= kRounds; ++round) {
         price = (change(round) - quiet) / kChanges;
         std::cout << "round " << round << ": " << price << " bytes for a change" << std::endl;
         EXPECT_LT(price, 2 * kPriceMax);
@@ -197,11 +202,14 @@ void expect_low_costs(std::uint64_t seed) {
     std::cout << world.state(0).counters().exchanges - exchanges << " comparisons" << std::endl;
     EXPECT_LT(quiet, bare * 1.05);
     EXPECT_GT(price, 50);
-    EXPECT_LT(price, kPriceMax);
+    prices.add(price);
 }
 
 TEST(Services, cost_nothing_at_rest_and_little_when_one_changes) {
-    for_each_seed(4, expect_low_costs);
+    Samples prices("bytes for a change in the last round");
+    for_each_seed(4, [&](std::uint64_t seed) { measure_costs(seed, prices); });
+    // A formed tree costs 185 bytes. If one seed in ten is still at 230, the deviation is 14.
+    EXPECT_TRUE(prices.mean_is_at_most(kPriceMax, StandardDeviation{14}));
 }
 
 /// Whether all hosts have what `host` has last registered as its first instance.
