@@ -366,7 +366,7 @@ step_upgrades() {
     GRAPEVINE_SOAK=1 run_logged python3 -B tests/system/test_upgrade.py
 }
 
-# The steps upgrades, endurance and seeds together are one round of ./dev soak.
+# A part of one round of ./dev soak.
 fresh_soak_round() {
     SOAK_SEED=$(first_soak_seed)
     say "GRAPEVINE_SOAK_SEED=$SOAK_SEED"
@@ -378,10 +378,14 @@ step_endurance() {
     fresh_soak_round -LE simulated -E '^system/test_(mixture|upgrade)$'
 }
 
+# New seeds at the usual sizes. The largest groups and the longest runs are left to ./dev soak.
 step_seeds() {
-    build dev gv_tests
+    local seed
+    build dev grapevine gv_tests
     skip_if_same_tests build/dev simulated
-    fresh_soak_round -L simulated
+    seed=$(first_soak_seed)
+    say "GRAPEVINE_SOAK_SEED=$seed"
+    GRAPEVINE_SOAK_SEED=$seed run_ctest --test-dir build/dev -j "$JOBS" -L simulated
 }
 
 step_packages() {
