@@ -193,8 +193,10 @@ public:
     void relocate(Instant now, std::vector<Endpoint> addresses, std::vector<Subnet> subnets);
     void resolved(Instant now, const std::string& name, const std::vector<Endpoint>& endpoints);
     void advance(Instant now);
-    /// All flushed writes so far are on the disk. See `Settings::is_written_later`.
+    /// All flushed writes so far have ended, or count as failed. See `Settings::is_written_later`.
     void written() { is_writing_ = false; }
+    /// All flushed writes so far are on the disk. Only then is a stage of a rotation confirmed.
+    void stored(Instant now);
     /// A write has failed, perhaps that of the cached peers: they are written again.
     void write_failed() { cached_peers_.clear(); }
     /// One input to the node: `overlay.node(now)->forget(now, member)`.
@@ -510,6 +512,7 @@ private:
     /// The keys with which we seal, by ring key; derived when first needed.
     std::vector<std::pair<KeyId, crypto::SubKey>> own_keys_;
     std::size_t hello_turn_ = 0;
+    bool is_ring_stored_ = true;
     bool is_key_state_due_ = false;
     ConfigChanged told_config_;  ///< As last reported to users.
     std::uint64_t counter_ = 0;

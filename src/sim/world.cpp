@@ -176,8 +176,16 @@ void World::start(HostIndex index, Identity identity) {
     host.actions_left = UINT64_MAX;
     trace_.happened(now_, index, "start");
     if (config_.is_written_later) {
-        host.write_driver = std::make_unique<WriteDriver>(*this, index, std::string(kOverlayName),
-                                                          [&host] { host.overlay->written(); });
+        const auto on_released = [this, index] {
+            hosts_[index].overlay->written();
+            if (writes(index).is_confirmed()) hosts_[index].overlay->stored(clock(index));
+            // Later, because a drain can end the host and its writes.
+            at(now_, [this, index] {
+                if (is_up(index)) drain(index);
+            });
+        };
+        host.write_driver =
+            std::make_unique<WriteDriver>(*this, index, std::string(kOverlayName), on_released);
         if (start.image.has_identity) writes(index).let_first_writes_fail();
     }
     host.overlay =

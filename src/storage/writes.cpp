@@ -68,6 +68,8 @@ void Writes::write_batch(Batch batch, const std::shared_ptr<Wanted>& wanted) {
                               [&](const auto& write) { return write.second.first == number; });
             }
             has_refused_ = has_refused_ || (is_flushed && !written);
+            if (has_refused_ && write_at_ == kNever)
+                set_deadline(write_at_, driver_.now() + kRetryPause);
             if (wanted) end(wanted, written);
             if (!is_flushed || --flushing_ > 0) return;
             // The last of the first writes, all of which must succeed.
@@ -112,18 +114,18 @@ void Writes::write_map_when_due() {
     // While the disk fails, each write tries whether it works again.
     if (is_map_due_ || !wanting_.empty() || failure_ || changes_.by_key.size() >= kMapCellsEnough)
         return write_map();
-    if (write_map_at_ != kNever) return;
+    if (write_at_ != kNever) return;
     const Instant now = driver_.now();
     map_planned_at_ =
         std::clamp(map_planned_at_ + kMapInterval, now + kMapPause, now + kMapInterval);
-    set_deadline(write_map_at_, map_planned_at_);
+    set_deadline(write_at_, map_planned_at_);
 }
 
 void Writes::write_map() {
     if (changes_.is_empty()) return;
     is_map_due_ = writing_ != nullptr;
     if (is_map_due_) return;
-    set_deadline(write_map_at_, kNever);
+    set_deadline(write_at_, kNever);
     writing_ = take_changes();
     writing_for_ = std::exchange(wanting_, {});
     driver_.persist_map(writing_,
@@ -144,7 +146,7 @@ void Writes::map_written(const Outcome<void>& written) {
     for (const auto& wanted : wanting) end(wanted, written);
     if (written && has_refused_) write_batch({{}, Durability::flush}, nullptr);
     if (written) return write_map_when_due();
-    set_deadline(write_map_at_, driver_.now() + kRetryPause);
+    set_deadline(write_at_, driver_.now() + kRetryPause);
 }
 
 // -- Waiting --
@@ -237,7 +239,7 @@ void Writes::give_up() {
 
 void Writes::set_deadline(Instant& deadline, Instant at) {
     deadline = at;
-    driver_.wake_at(std::min(give_up_at_, write_map_at_));
+    driver_.wake_at(std::min(give_up_at_, write_at_));
 }
 
 void Writes::advance() {
@@ -248,7 +250,9 @@ void Writes::advance() {
         return is_due;
     };
     if (take_if_due(give_up_at_)) give_up();
-    if (take_if_due(write_map_at_)) write_map();
+    if (!take_if_due(write_at_)) return;
+    if (has_refused_ && has_begun_) write_batch({{}, Durability::flush}, nullptr);
+    write_map();
 }
 
 void Writes::check_invariants() const {
@@ -257,7 +261,7 @@ void Writes::check_invariants() const {
     assert(writing_ || writing_for_.empty());
     assert(wanting_.empty() || changes_.durability == Durability::flush);
     // Something will write the collected changes.
-    assert(changes_.is_empty() || writing_ || write_map_at_ != kNever);
+    assert(changes_.is_empty() || writing_ || write_at_ != kNever);
 }
 
 }  // namespace grapevine::storage

@@ -24,8 +24,9 @@ namespace grapevine::storage {
 /// error, held datagrams are sent, and the overlay continues without the disk. But before its first
 /// writes are on the disk an overlay sends nothing at all, unless `let_first_writes_fail`.
 ///
-/// What the disk has refused is written again with the next write. A change that changes nothing
-/// is answered when all earlier writes are on the disk, because one of them has made it.
+/// What the disk has refused is written again with the next write, or after a second. A change that
+/// changes nothing is answered when all earlier writes are on the disk, because one of them has
+/// made it.
 ///
 /// Of the shared map one write is under way at a time. Meanwhile its changes are collected by key,
 /// so they take no more memory than the map. What the disk refuses is tried again every second, so
@@ -159,9 +160,9 @@ private:
     Instant map_planned_at_ = Instant::min();
     bool is_map_due_ = false;  ///< They wait only for `writing_`.
     std::shared_ptr<BucketChanges> writing_;
-    Wanting writing_for_;            ///< Requests that wait for `writing_`.
-    Instant give_up_at_ = kNever;    ///< Ends kPatience.
-    Instant write_map_at_ = kNever;  ///< Ends kMapPause, or the pause after a failure.
+    Wanting writing_for_;          ///< Requests that wait for `writing_`.
+    Instant give_up_at_ = kNever;  ///< Ends kPatience.
+    Instant write_at_ = kNever;    ///< Ends kMapPause, or the pause after a failure.
     Lifetime lifetime_;
 };
 

@@ -66,7 +66,8 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
     settings.is_written_later = true;
     pump->write_driver_.emplace(loop, settings.name, pump->sinks_, [pump = pump.get()] {
         pump->overlay_->written();
-        pump->settle();
+        if (pump->writes_->is_confirmed()) pump->overlay_->stored(pump->loop_.now());
+        pump->drain();
     });
     pump->writes_ = &pump->write_driver_->writes();
     if (start.image.has_identity) pump->writes_->let_first_writes_fail();

@@ -51,6 +51,15 @@ void Overlay::set_keys(Instant now, std::vector<crypto::OverlayKey> keys) {
     finish(now);
 }
 
+void Overlay::stored(Instant now) {
+    is_ring_stored_ = true;
+    if (!rotation_.plan()) return;
+    // The daemon before this one may have ended between the write and its confirmation.
+    const std::string* const said = node_.records().value(identity_.member(), protocol::kKeysKey);
+    is_key_state_due_ |= said == nullptr || *said != rotation_.own_state();
+    finish(now);
+}
+
 /// The counter goes on, whatever the key: it never repeats in one life.
 void Overlay::follow_ring(Instant now) {
     if (auto image = rotation_.take_changes()) {
@@ -63,6 +72,8 @@ void Overlay::follow_ring(Instant now) {
         pairs_.forget_subkeys();
         is_key_state_due_ = true;
     }
+    // Otherwise the rotation would end, and our next start would have only the old key.
+    if (!is_ring_stored_) return;
     if (!std::exchange(is_key_state_due_, false) || !rotation_.plan()) return;
     node_.set_reserved(now, protocol::kKeysKey, rotation_.own_state());
     KeysChanged changed{rotation_.epoch(), rotation_.plan()->stage, ring_.sending(), {}};
@@ -98,6 +109,7 @@ void Overlay::take_notice(Instant now, const wire::Notice& notice) {
         // An unknown form, or invalid: held and forwarded, but not confirmed.
         if (!rotation_.obey(now, notice)) return;
         is_key_state_due_ = true;
+        is_ring_stored_ = !settings_.is_written_later;
     }
     if (is_kind(notice, wire::NoticeKind::configuration)) rollout_.obey(now, notice, node_);
 }
@@ -168,7 +180,7 @@ Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
 void Overlay::look_at_rotation(Instant now) {
     const auto next = rotation_.look(now, node_);
     // Another driver may have been faster: then its notice counts.
-    if (next) (void)node_.notices(now)->propose(*next);
+    if (next && is_ring_stored_) (void)node_.notices(now)->propose(*next);
     finish(now);
 }
 

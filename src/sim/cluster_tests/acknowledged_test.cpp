@@ -122,6 +122,23 @@ TEST(Acknowledged, changes_survive_slow_and_full_disks_and_the_loss_of_power) {
     });
 }
 
+TEST(Acknowledged, a_rotation_waits_until_each_disk_has_the_new_key) {
+    for (const HostIndex full : {0U, 1U}) {
+        World world(config_of(1));
+        ASSERT_TRUE(start_and_converge(world));
+        world.run_for(20s);
+        world.disk_faults(full).is_full = true;
+        ASSERT_TRUE(world.rotate_keys(0));
+        const auto is_over = [&] { return world.overlay(0).rotation().is_over(); };
+        EXPECT_FALSE(world.run_until(is_over, 1min)) << "the disk of m" << full << " is full";
+        world.disk_faults(full) = {};
+        EXPECT_TRUE(world.run_until(is_over, 10s));
+        world.kill(full, Crash::power);
+        world.start(full);
+        EXPECT_TRUE(world.run_until([&] { return world.has_converged(); }, 1min));
+    }
+}
+
 TEST(Acknowledged, a_record_waits_for_a_silent_disk_for_three_seconds_and_probes_do_not) {
     World world(config_of(1));
     ASSERT_TRUE(start_and_converge(world));
