@@ -109,6 +109,7 @@ Attempt<void> check_confirmed(const Attempt<json::value>& tried, const Console& 
                 fmt::format("not all readers of '{}' have its present list: {}",
                             text_at(answer, "name"), fmt::join(unconfirmed_readers(answer), "; ")),
                 "see 'grapevine info' on their hosts, or wait longer with --timeout; "
+                "if a template keeps its minimum, start another instance; "
                 "if such a host is off, run 'grapevine retire HOST'");
 }
 

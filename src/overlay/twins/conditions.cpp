@@ -43,7 +43,8 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
         found.push_back({control::ConditionKind::state_restored,
                          {overlay},
                          "other members know a later state of this member than its state folder, "
-                         "so that is an old copy, unless a clone runs elsewhere; record keys, "
+                         "so that is an old copy, unless its disk has refused writes or a clone "
+                         "runs elsewhere; with an old copy, record keys, "
                          "services and tokens that came after the copy are lost, and events "
                          "published right after this start may be",
                          "set those keys and register those services again; the shared map comes "

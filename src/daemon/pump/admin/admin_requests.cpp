@@ -220,8 +220,8 @@ void AdminRequests::log_keys(const overlay::Overlay::KeysChanged& changed) const
         if (id == overlay_.rotation().ignored_first_key()) continue;
         runtime::log::warn("overlay",
                            "'{}': key {} of the configuration was taken away by a rotation and is "
-                           "not used; the keys in the state folder are. Take it out of the file, "
-                           "with the line 'keys' if it is the only one",
+                           "not used; the keys in the state folder are. If a file names it, take "
+                           "it out, with the line 'keys' if it is the only one",
                            name, id.value());
     }
 }
