@@ -15,8 +15,8 @@ from daemons import OK, SLOW_DEATHS, run, until
 from discovery import Request, dig
 from harness import Failed, check, main
 from test_lists import DNS_AND_CONSUL, Overlay, becomes, run_in_parallel
-from test_lists_chaos import SessionWatch
 from test_status import events, serve_503
+from watches import SessionWatch
 
 NEAR = ("--service-policy", "near")
 
