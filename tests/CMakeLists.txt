@@ -9,6 +9,11 @@ add_test(NAME tools/sidebyside_test
          COMMAND python3 -B ${CMAKE_SOURCE_DIR}/bench/peers/sidebyside_test.py)
 set_tests_properties(tools/sidebyside_test PROPERTIES LABELS tools)
 
+# The scoring of the endurance test, which needs no daemon.
+add_test(NAME tools/endurance_scores_test
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/endurance/scores_test.py)
+set_tests_properties(tools/endurance_scores_test PROPERTIES LABELS tools)
+
 # Recorded gossiperl datagrams; decoding them needs more than one module.
 grapevine_test(test_golden PREFIX golden SOURCES golden/gossiperl_test.cpp
                LINKS gv_wire gv_crypto Boost::json)
@@ -42,6 +47,11 @@ if(TARGET grapevine)
     file(GLOB system_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*_test.cpp)
     grapevine_test(test_system PREFIX system SOURCES ${system_sources} LINKS gv_cli LABELS system
       PROPERTIES ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine)
+    # It judges times, so it runs alone.
+    add_test(NAME endurance/test_endurance CONFIGURATIONS soak
+             COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/endurance/test_endurance.py)
+    set_tests_properties(endurance/test_endurance PROPERTIES LABELS soak RUN_SERIAL TRUE
+      ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine SKIP_RETURN_CODE 77)
   endif()
   file(GLOB system_scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*.py)
   foreach(script ${system_scripts})
@@ -54,7 +64,7 @@ if(TARGET grapevine)
     endif()
     set(when)
     set(labels system)
-    if(name MATCHES "^test_(lists_chaos|mixture|upgrade)$")
+    if(name MATCHES "^test_(mixture|upgrade)$")
       # These take minutes, or need a released program, which takes minutes to build.
       set(when CONFIGURATIONS soak)
       set(labels soak)

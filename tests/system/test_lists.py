@@ -1,7 +1,7 @@
 """Lists of services stay right over wipes, wrong clocks, restarts and deaths, on real daemons.
 
-The tests mostly wait, so each runs in a process of its own, all at once. test_lists_chaos.py
-combines the same faults at random.
+The tests mostly wait, so each runs in a process of its own, all at once. tests/endurance
+combines such faults at random.
 """
 
 import contextlib
