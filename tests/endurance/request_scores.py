@@ -5,7 +5,7 @@ import math
 from collections.abc import Iterator
 
 from journal import Journal, Outcome, Point, Request, Way
-from truth import PORTS, WRAPPED_SERVICE, Health, Instance, World
+from truth import WRAPPED_SERVICE, Health, Instance, World
 
 # The allowances of that page, in seconds. They must not be widened.
 FAULT_ALLOWANCE = 3
@@ -38,9 +38,12 @@ class RequestJudge:
         self._history = journal.history
         # Only DNS shows what a daemon says at a given moment, because the other lists may be old.
         self._answers: dict[str, list[Request]] = collections.defaultdict(list)
+        self._refusals: dict[str, list[float]] = collections.defaultdict(list)  # By host.
         for each in sorted(journal.requests, key=lambda request: request.began):
             if each.way is Way.DNS and each.listed is not None:
                 self._answers[each.service].append(each)
+            elif each.way is Way.DNS:
+                self._refusals[each.host].append(each.began)
 
     def verdict(self, request: Request) -> str | None:
         """The name for which the request counts, if any."""
@@ -87,12 +90,13 @@ class RequestJudge:
 
         if not self._history.always(runs, request.began, request.ended):
             return False
-        started = self._history.since(runs, request.began)
+        started, due = self._history.since(runs, request.began), request.began - FAULT_ALLOWANCE
         # A daemon that has never joined answers for its own services, but refuses a renderer.
-        services = list(PORTS) if request.way is Way.TEMPLATE else [request.service]
-        return all(any(each.host == request.host
-                       and started <= each.began <= request.began - FAULT_ALLOWANCE
-                       for each in self._answers[service]) for service in services)
+        if request.way is Way.TEMPLATE and any(
+                due < at <= request.began for at in self._refusals[request.host]):
+            return False
+        return any(each.host == request.host and started <= each.began <= due
+                   for each in self._answers[request.service])
 
     def _last_informed(self, request: Request) -> float:
         return next((each.began for each in reversed(self._answers[request.service])
