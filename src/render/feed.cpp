@@ -35,6 +35,7 @@ void Feed::want(const Selections& reads) {
         if (read.choice) choices_.want(*read.choice);
         if (read.kind == Kind::keys) want_keys(read.subject);
         if (!read.numbers.empty()) want_keys(numbers_prefix(read.numbers));
+        wants_only_choices_ &= read.choice && read.records.empty();
         wants_records_ |= !read.records.empty();
     }
     wants_problems_ |= reads_problems(reads);
@@ -189,6 +190,9 @@ Outcome<void> Feed::step() {
         if (!context_.moment.has_come(open_at_)) return {};
         open();
     }
+    if (is_settled() && !is_confirmed_ && relies_on_daemon() &&
+        context_.moment.has_come(young_until_))
+        open();
     if (stage_ == Stage::opening && stream_->next()) begin_reading();
     if (stage_ == Stage::reading) GV_TRY_VOID(read());
     if (stage_ >= Stage::settling) GV_TRY_VOID(follow());
@@ -221,7 +225,8 @@ bool Feed::misses_others() const {
 
 void Feed::settle() {
     Moment& moment = context_.moment;
-    if (!is_confirmed_ && !GV_NAIVE(trust_a_new_daemon)) {
+    if (!is_confirmed_ && (!relies_on_daemon() || misses_others()) &&
+        !GV_NAIVE(trust_a_new_daemon)) {
         const bool is_calm = !misses_others() && moment.has_come(news_at_ + kViewCalm);
         if (!is_calm && !moment.has_come(young_until_)) return;
         is_second_reading_ = !services_.empty();
@@ -230,6 +235,7 @@ void Feed::settle() {
     choices_.advance(context_);
     if (!choices_.is_read()) return;
     stage_ = Stage::settled;
+    if (!is_confirmed_ && relies_on_daemon()) moment.wake_at(young_until_);
     if (wants_problems_) problems_.advance(context_);
     failure_.reset();
     context_.reports.clear(control::ConditionKind::render_waiting, "daemon");

@@ -17,6 +17,9 @@ namespace grapevine::render {
 /// view is settled only after 2 seconds without news, and not while the daemon is alone and has a
 /// reason to expect others. The same holds after it has copied the shared map. In both cases it
 /// loads services without items in the stream, so they are read until two readings agree.
+///
+/// The daemon itself holds back chosen lists until it knows them. If nothing else is read, the view
+/// is settled at once, and is read again after those 10 seconds.
 class Feed {
 public:
     explicit Feed(Context& context) : context_(context) {}
@@ -49,10 +52,12 @@ private:
     Outcome<void> follow();
     void settle();
     [[nodiscard]] bool misses_others() const;
+    [[nodiscard]] bool relies_on_daemon() const { return wants_only_choices_ && prefixes_.empty(); }
 
     Context& context_;
     std::set<std::string> services_;
     std::set<std::string> prefixes_;
+    bool wants_only_choices_ = true;
     bool wants_records_ = false;
     bool wants_problems_ = false;
     ProblemFeed problems_;

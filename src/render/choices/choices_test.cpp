@@ -42,6 +42,19 @@ TEST_F(Choices, only_a_list_that_asks_for_it_leaves_out_an_avoided_instance) {
     EXPECT_TRUE(host.log.contains("(web on a is avoided, web on b is passing)")) << host.log;
 }
 
+TEST_F(Choices, alone_they_follow_a_daemon_that_has_just_started) {
+    host.config.groups.pop_back();
+    host.start_daemon();
+    host.start_renderer();
+    run(500ms);
+    EXPECT_EQ(host.text(), "ab");
+    for (int turn = 0; turn < 4; ++turn) {
+        host.avoided = {turn % 2 == 0 ? "a" : "b"};
+        run(4s);
+        EXPECT_EQ(host.text(), turn % 2 == 0 ? "b" : "a");
+    }
+}
+
 TEST_F(Choices, an_agreed_list_does_not_make_the_daemon_choose) {
     file().reads.front().choice.reset();
     start();
