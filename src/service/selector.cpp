@@ -214,14 +214,21 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
     if (const HostDescription* const own = catalogue_.own_description())
         outlook.own_zone = control::zone_of(own->labels, zone_label_);
     std::map<control::Outlook::Key, Instant> troubles;
-    interest.hosts.clear();
+    // A host stays watched through a deploy, or we would forget that its link is broken.
+    auto stays = [watched = std::exchange(interest.hosts, {}),
+                  is_sorted = false](const control::ServiceRow& row) mutable {
+        if (!std::exchange(is_sorted, true)) std::ranges::sort(watched);
+        const control::HostStatus status = row.instance.host_status;
+        return status && control::is_present(*status) &&
+               std::ranges::binary_search(watched, row.host_id);
+    };
     interest.renew_at = kNever;
     for (const auto& row : list.rows()) {
         const control::ServiceInstance& one = row->instance;
         const MemberId host = row->host_id;
         const bool is_new_host = interest.hosts.empty() || interest.hosts.back() != host;
-        if (is_new_host &&
-            (row->is_ordinary || (one.is_available && !one.is_own && !one.is_unwatched)))
+        if (is_new_host && (row->is_ordinary || ((one.is_available || stays(*row)) && !one.is_own &&
+                                                 !one.is_unwatched)))
             interest.hosts.push_back(host);
         if (outlook.is_steady(*row) && !control::has_host(interest.troubles, host)) continue;
         const auto key = [&] { return row->key(); };

@@ -71,6 +71,16 @@ struct SelectorTest : testing::Test {
     }
 };
 
+TEST_F(SelectorTest, a_path_stays_watched_through_a_drain_until_its_host_is_gone) {
+    used();
+    put(2, "web", "", {}, Status::maintenance);
+    used();
+    EXPECT_EQ(watched.size(), 2U);
+    member(2, control::MemberStatus::dead);
+    used();
+    EXPECT_EQ(watched.size(), 1U);
+}
+
 TEST_F(SelectorTest, paths_are_watched_only_while_a_service_is_read) {
     (void)selector.read(now, "unknown");
     pass();
