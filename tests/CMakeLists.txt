@@ -47,11 +47,6 @@ if(TARGET grapevine)
     file(GLOB system_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*_test.cpp)
     grapevine_test(test_system PREFIX system SOURCES ${system_sources} LINKS gv_cli LABELS system
       PROPERTIES ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine)
-    # It judges times, so it runs alone.
-    add_test(NAME endurance/test_endurance CONFIGURATIONS soak
-             COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/endurance/test_endurance.py)
-    set_tests_properties(endurance/test_endurance PROPERTIES LABELS soak RUN_SERIAL TRUE
-      ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine SKIP_RETURN_CODE 77)
   endif()
   file(GLOB system_scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*.py)
   foreach(script ${system_scripts})

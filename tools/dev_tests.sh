@@ -60,7 +60,7 @@ step_lint() {
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
     run_logged mypy --ignore-missing-imports bench/peers/sidebyside
-    run_logged mypy tests/alerts tests/calls tests/consul tests/containers
+    run_logged mypy tests/alerts tests/calls tests/consul tests/containers tests/endurance
     run_logged mypy examples/gossip
     run_logged mypy --ignore-missing-imports examples/pipeline/python
     run_logged mypy packaging tests/packaging examples/raspberry-pi examples/datacenters
@@ -375,6 +375,8 @@ fresh_soak_round() {
 
 step_endurance() {
     build dev
+    use_program
+    run_logged python3 -B tests/endurance/test_endurance.py
     fresh_soak_round -LE simulated -E '^system/test_(mixture|upgrade)$'
 }
 
@@ -499,5 +501,6 @@ command_test() {
     run_steps "$@"
     [[ " $* " != *" grpc-clients "* ]] || sed -n 's/^ *TIME  //p' build/log/grpc-clients.txt
     [[ " $* " != *" calls "* ]] || sed -n 's/^COUNT //p' build/log/calls.txt
+    [[ " $* " != *" endurance "* ]] || sed -n 's/^COUNT //p' build/log/endurance.txt
     print_summary
 }
