@@ -15,6 +15,8 @@ constexpr std::size_t kCatchUpThreshold = 32;
 constexpr Duration kRecordsCatchUpPause = std::chrono::milliseconds(50);
 /// A view with more empty buckets than this, in which a peer has members, lacks much.
 constexpr int kLackingBucketsMax = 16;
+/// 64 members fill 41 of the 64 buckets, with a standard deviation of 2.5.
+constexpr std::size_t kBucketsOfFewMax = 46;
 /// Items of one pull. With 27 bytes at most each, they fit one packet.
 constexpr std::size_t kPullItemsMax = 40;
 
@@ -30,9 +32,12 @@ void Node::begin_sync(Instant now, MemberId peer) {
 }
 
 void Node::handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest) {
+    std::vector<std::uint8_t> buckets = reconciler_.differing(digest.buckets);
+    // Requests can be lost, and an observer drops our answers while we lack its record. Only in a
+    // large group does it wait longer for a newcomer (overload.hpp).
+    if (buckets.size() <= kBucketsOfFewMax) record_requests_ = {};
     // Our entries would make the peer send the records that are on their way.
     if (record_requests_.are_many(now)) return;
-    std::vector<std::uint8_t> buckets = reconciler_.differing(digest.buckets);
     // A member that starts meets many at once, and each would send it the same records.
     const auto is_lacking = [&](std::uint8_t bucket) { return reconciler_.buckets()[bucket] == 0; };
     if (std::ranges::count_if(buckets, is_lacking) > kLackingBucketsMax) {
