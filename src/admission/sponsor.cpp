@@ -84,7 +84,7 @@ std::expected<void, Reason> Sponsor::count_use(const Claim& claim, const Situati
     const bool is_repeated = std::ranges::count(uses.hosts, claim.key) > 0;
     const auto others = std::ranges::count_if(ledger_.passes(), [&](const auto& each) {
         const Claim& held = each.second.pass.claim;
-        return held.ticket.key == ticket.key && held.key != claim.key;
+        return held.ticket.key == ticket.key && held.key != claim.key && !GV_MUTANT(forget_uses);
     });
     if (!is_repeated && std::max(uses.count, static_cast<std::uint32_t>(others)) >= ticket.uses)
         return std::unexpected(Reason::used_up);
