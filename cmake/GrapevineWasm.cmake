@@ -15,7 +15,7 @@ target_compile_options(gv_flags INTERFACE -Oz -flto -fomit-frame-pointer -fno-c+
   -fvirtual-function-elimination -fwhole-program-vtables -fvisibility=hidden -fno-rtti
   -fno-threadsafe-statics
   -mbulk-memory -mnontrapping-fptoint
-  "SHELL:-include browser/short_asserts.hpp" "SHELL:-include browser/missing_std.hpp"
+  "SHELL:-include browser/missing_std.hpp"
   # Asserts name their file, and the site is published.
   -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
@@ -50,15 +50,9 @@ target_link_libraries(lab PRIVATE gv_flags)
 # A reactor has no main(). The stack comes first, so that its overflow traps and overwrites no data.
 target_link_options(lab PRIVATE -flto -mexec-model=reactor
   LINKER:--stack-first,-z,stack-size=1048576,--strip-all,--compress-relocations)
-# Little inlining, here and below: small functions resemble each other, and so compress better.
-target_link_options(lab PRIVATE LINKER:--lto-O1,--lto-CGO2,-mllvm,-disable-lsr)
 # Those that clang 19 uses with our options.
 set(features --enable-bulk-memory --enable-nontrapping-float-to-int --enable-sign-ext
   --enable-mutable-globals --enable-reference-types --enable-multivalue)
-# Each of the two commands saves a tenth of the download.
 find_program(WASM_OPT wasm-opt REQUIRED)
 add_custom_command(TARGET lab POST_BUILD
-  COMMAND ${WASM_OPT} --low-memory-unused --zero-filled-memory
-    --one-caller-inline-max-function-size=10 -Oz -Oz -Oz ${features}
-    $<TARGET_FILE:lab> -o $<TARGET_FILE:lab>
-  COMMAND ${CMAKE_SOURCE_DIR}/tools/order_wasm.py $<TARGET_FILE:lab> ${features})
+  COMMAND ${WASM_OPT} -Oz $<TARGET_FILE:lab> -o $<TARGET_FILE:lab> ${features})

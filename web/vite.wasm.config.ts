@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Plugin } from "vite";
@@ -24,25 +23,11 @@ function licences(): string {
 const kSodiumScript = "node_modules/libsodium-sumo/dist/modules-sumo-esm/libsodium-sumo.mjs";
 const kInlineModule = /"(AGFzbQ[\w+/=]+)"/;
 
-/** Removes the functions that sodium.ts does not call, which are nearly half of the download. */
-function dropUnusedExports(file: string): void {
-  const caller = readFileSync("src/wasm/sodium.ts", "utf8");
-  // The script gives each export, which has a short name, the name of its C function.
-  const named = [...readFileSync(kSodiumScript, "utf8").matchAll(/\.(_\w+)=\w+\.([\w$]+)/g)];
-  const unused = new Set(named.filter((match) => !caller.includes(`.${match[1]}(`)).map((match) => match[2]));
-  const roots = WebAssembly.Module.exports(new WebAssembly.Module(readFileSync(file)))
-    .filter(({ name }) => !unused.has(name)).map(({ name }) => ({ name: `root-${name}`, export: name, root: true }));
-  writeFileSync("build/sodium-roots.json", JSON.stringify(roots));
-  const features = ["bulk-memory", "nontrapping-float-to-int", "sign-ext", "mutable-globals", "simd"];
-  execFileSync("wasm-metadce", [file, "-f", "build/sodium-roots.json", ...features.map((name) => `--enable-${name}`), "-o", file]);
-}
-
 function writeSodiumModule(): string {
   const inline = kInlineModule.exec(readFileSync(kSodiumScript, "utf8"))?.[1];
   if (inline === undefined) throw new Error(`${kSodiumScript} has no module as base64: adapt vite.wasm.config.ts to its version`);
   mkdirSync("build", { recursive: true });
   writeFileSync("build/sodium.wasm", Buffer.from(inline, "base64"));
-  dropUnusedExports("build/sodium.wasm");
   return resolve("build/sodium.wasm");
 }
 

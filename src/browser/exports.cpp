@@ -77,12 +77,6 @@ void drain() {
 
 }  // namespace grapevine::browser
 
-/// See short_asserts.hpp.
-extern "C" void grapevine_assert_fail(const char* file, int line) {
-    std::fputs(fmt::format("an assert failed in {}:{}\n", file, line).c_str(), stderr);
-    std::abort();
-}
-
 // Without exceptions, Boost calls these where it would throw. That is a bug of ours, like a failed
 // assert.
 namespace boost {

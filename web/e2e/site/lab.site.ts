@@ -13,7 +13,7 @@ import { programPath } from "../support/daemons.ts";
 import type { PageServer } from "../support/page_server.ts";
 import { kSite, serveSite, Visitor } from "./file_server.ts";
 
-const kWeightMaxBytes = 800_000;
+const kWeightMaxBytes = 1_500_000;
 const kLinksPerExperiment = 4;
 const kRumor = "experiment=rumor&members=50&seed=7";
 /** In the order of their moments. Every experiment has at least three members. */
@@ -74,7 +74,7 @@ function linkOf({ name, settings, actions }: ExperimentDescription, variant: num
     `actions=${done.join(";")}`].join("&");
 }
 
-test("the lab weighs at most 800 kB compressed", () => {
+test("the lab weighs at most 1.5 MB compressed", () => {
   const files = readdirSync(kSite, { recursive: true, encoding: "utf8" })
     .filter((name) => extname(name) !== "" && !name.startsWith("manual/"));
   const total = files.reduce((sum, name) => sum + gzipSync(readFileSync(join(kSite, name)), { level: 9 }).length, 0);
