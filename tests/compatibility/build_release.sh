@@ -28,10 +28,10 @@ if [[ ! -x $program ]]; then
         git archive "$commit" | tar -x -C "$folder/unpacked"
         mv "$folder/unpacked" "$folder/source"
     fi
-    # A build type without flags of its own: -O1 compiles fastest and is quick enough for a test.
+    # A build type without flags of its own: -O0 compiles fastest and is quick enough for a test.
     # Another compiler than that of the release may have new warnings, which were errors: -w.
     cmake -S "$folder/source" -B "$folder/build" -G Ninja -DCMAKE_BUILD_TYPE=None \
-        "-DCMAKE_CXX_FLAGS=-O1 -w" -DGRAPEVINE_TESTS=OFF -DGRAPEVINE_WEB=OFF >&2
+        "-DCMAKE_CXX_FLAGS=-O0 -w" -DGRAPEVINE_TESTS=OFF -DGRAPEVINE_WEB=OFF >&2
     cmake --build "$folder/build" -j "${JOBS:-$(nproc)}" --target grapevine >&2
 fi
 printf '%s\n' "$program"
