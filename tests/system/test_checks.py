@@ -283,6 +283,16 @@ class Secrets(ChecksTest):
             self.assertEqual(status, 403, text)
         self.assert_hidden(self.ask("GET", "overlays/demo/local-services/web", token=other))
 
+    def test_a_token_that_may_only_publish_reads_no_page_through_a_check(self):
+        self.start()
+        publisher = self.token("read", "publish")
+        self.register("admin", target=f"http://{self.host}/plain")
+        self.register("page", publisher, target=f"http://{self.host}/plain")
+        self.register("trouble", publisher, target=f"http://{self.host}/unavailable")
+        self.assertEqual(self.result("admin"), ("passing", "HTTP 200 OK: ok"))
+        self.assertEqual(self.result("page"), ("passing", "HTTP 200 OK"))
+        self.assertEqual(self.result("trouble"), ("critical", "HTTP 503 Service Unavailable: wait"))
+
     def test_the_refusal_of_a_file_does_not_quote_them(self):
         self.write("a", 'type = "http"\ntarget = "htp://me:URL_SECRET@localhost/"')
         self.write("b", 'type = "script"\ncommand = "check --password=ARG_SECRET"')

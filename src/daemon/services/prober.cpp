@@ -44,6 +44,12 @@ std::function<void(Outcome<void>)> judge_with(const Prober::Done& done, const st
     };
 }
 
+/// The holder of a token may be on another host, and must not read the servers of this one through
+/// a check. It still gets the body with which a server explains an error.
+void withhold_content(runtime::HttpResponse& answer) {
+    if (answer.status / 100 < 4) answer.body.clear();
+}
+
 /// With a `consul_heading`, the output has Consul's form.
 Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer,
                          const std::string& consul_heading) {
@@ -176,6 +182,7 @@ struct Prober::Visit {
     Done done;
     Addresses closed{};  ///< The listeners that it must not ask.
     bool is_trusted = false;
+    bool may_read_content = false;
     bool follows_redirects = false;
     std::string consul_heading{};  ///< Empty for a native check.
     std::string first_host{};      ///< That of the target, in lower case.
@@ -217,6 +224,7 @@ void Prober::run(const control::ServiceCheck& check, const Target& target, Done 
                 .done = at_home,
                 .closed = closed,
                 .is_trusted = is_trusted,
+                .may_read_content = is_trusted || target.registrant->token.empty(),
                 .follows_redirects = check.consul && check.consul->follows_redirects,
                 .consul_heading = check.consul ? consul_heading_of(*probe) : "",
                 .first_host = to_lower(probe->url.host)};
@@ -285,8 +293,8 @@ void Prober::ask(Visit visit) {
     if (!is_open_to_all(visit.probe)) visit.probe.check_server = guard_of(visit.closed);
     const auto follow_it = lifetime_.guard(
         [this](const Visit& made, const runtime::HttpResponse& answer) { follow(made, answer); });
-    const auto judge = [&home = home_, visit,
-                        follow_it](const Outcome<runtime::HttpResponse>& answer) {
+    const auto judge = [&home = home_, visit, follow_it](Outcome<runtime::HttpResponse> answer) {
+        if (answer && !visit.may_read_content) withhold_content(*answer);
         if (!answer || !visit.follows_redirects || !runtime::is_redirect(*answer))
             return visit.done(result_of(answer, visit.consul_heading));
         home.post([follow_it, visit, answer = *answer]() mutable { follow_it(visit, answer); });
