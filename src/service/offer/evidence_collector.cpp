@@ -83,6 +83,8 @@ bool EvidenceCollector::follow_cut_off() {
 
 void EvidenceCollector::follow_port(Instant now, MemberId host, PortAnswer answer) {
     if (answer != PortAnswer::silent) return (void)unreached_.erase(host);
+    // The pings begin again when that host returns or our overlay restarts, without their verdict.
+    if (paths_.contains(host) && paths_.at(host) == Path::silent) unreached_.insert(host);
     const Probes::Machine machine = probes_.machine_of(host);
     // A firewall may drop connections to a port of UDP, which must not cut a grace short.
     if (machine.is_silent && machine.has_tcp) catalogue_.end_grace(now, host);
@@ -190,6 +192,8 @@ void EvidenceCollector::collect_unheard(Instant now, const Subject& one, Evidenc
                                         Collected& collected) {
     const control::ServiceInstance& instance = one.row.instance;
     if (daemon == Evidence::Daemon::silent) {
+        // The daemon before this one may have found that, and such a machine gets no more probes.
+        if (one.host.was_found_off) unreached_.insert(one.host_id);
         const Instant end = gone_at(one);
         if (now >= end) return;
         collected.valid_until = std::min(collected.valid_until, end);

@@ -266,6 +266,31 @@ TEST_F(OfferTest, a_first_lookup_does_not_prefer_a_primary_that_had_a_break_or_w
     EXPECT_EQ(used(0s), "4");
 }
 
+TEST_F(OfferTest, a_broken_link_is_remembered_when_the_pings_begin_again) {
+    add({2, 3});
+    ports[2] = PortAnswer::silent;
+    selector.take_paths(now, {.verdicts = {{.host = id(2), .is_silent = true}}});
+    EXPECT_EQ(used(2s), "3");
+    selector.start();
+    EXPECT_EQ(used(), "3");
+    selector.take_paths(now, {.verdicts = {{.host = id(2)}}});
+    EXPECT_EQ(used(), "23");
+}
+
+TEST_F(OfferTest, a_machine_that_was_off_before_our_restart_must_answer_this_host) {
+    add({2});
+    become({2}, dead);
+    ports[2] = PortAnswer::silent;
+    used(10s);
+    restart({2});
+    add({3});
+    EXPECT_EQ(used(), "3");
+    become({2}, alive);
+    EXPECT_EQ(used(), "3") << "only the other members reach it";
+    ports.clear();
+    EXPECT_EQ(used(2s), "23");
+}
+
 TEST_F(OfferTest, answers_that_arrive_together_wake_the_readers_once) {
     add({2, 3, 4});
     become({2, 3, 4}, dead);
