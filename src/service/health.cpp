@@ -117,6 +117,11 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
     }
     if (memory == nullptr) return check;
     check.status = memory->status;
+    if (is_active(check.rule) && !check.rule.consul && !is_available(check.status)) {
+        // The server may have worked for hours since this was stored, and others may be using it.
+        check.pending = Status::passing;
+        check.count = check.rule.rise;
+    }
     check.output = memory->output;
     check.is_ended = memory->is_ended;
     check.has_stopped = memory->has_stopped;

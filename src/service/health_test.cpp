@@ -293,6 +293,19 @@ TEST_F(HealthTest, after_a_restart_the_last_status_holds_until_there_is_a_result
     EXPECT_EQ(status("app"), "critical");
 }
 
+TEST_F(HealthTest, after_a_restart_only_the_first_result_ends_a_failure_by_itself) {
+    for (const Status first : {Status::passing, Status::critical}) {
+        add("web", {http()}, Status::critical);
+        for (const Status each : {first, Status::passing}) {
+            verdict = each;
+            health.run_now(now, "web");
+            pass(2ms);
+            EXPECT_EQ(status("web"), to_string(first));
+        }
+        health.remove("web");
+    }
+}
+
 TEST_F(HealthTest, a_service_that_flaps_is_held_and_longer_each_time) {
     add("job", {of_type(control::CheckType::ttl)});
     const auto flap = [&] {
