@@ -359,6 +359,8 @@ def test_programs_start_and_are_listed_whatever_their_daemon_does() -> None:
     # Masked, because the start of a program would start the daemon too.
     stop = "systemctl mask --now grapevine"
     unmask = f"systemctl unmask grapevine; {start}"
+    # The operator's key is on alpha, which cannot be the sponsor of its own return.
+    invitation = alpha.run("grapevine invite --sponsor gamma 2>/dev/null")
     faults = {
         "stopped": (stop, unmask),
         "broken": (f"echo typo >> {config}; systemctl restart grapevine || true",
@@ -366,7 +368,7 @@ def test_programs_start_and_are_listed_whatever_their_daemon_does() -> None:
         "hung": ("systemctl kill -s STOP grapevine", "systemctl kill -s CONT grapevine"),
         "restored": (f"{stop}; rm -r {state}; cp -a /srv/backup {state}", unmask),
         "without its state": (f"systemctl stop grapevine; rm -r {state}; {start}",
-                              "grapevine join " + gamma.run("grapevine invite 2>/dev/null")),
+                              f"grapevine join {invitation}"),
     }
     pids = "systemctl show --value -p MainPID steady web wrapped"
     steady = alpha.run(pids).split()[0]
