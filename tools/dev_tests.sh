@@ -5,11 +5,12 @@
 DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan mono lint-libraries
     year mutations determinism)
-NAMED_STEPS=(tsan libraries platforms install upgrades old-programs calls site consul-clients
-    grpc-clients containers pipeline deploys setup alerts provisioning arm endurance
+NAMED_STEPS=(tsan libraries platforms install old-programs calls site consul-clients grpc-clients
+    containers pipeline deploys setup alerts provisioning endurance other-builds upgrades arm
     asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
+COMPUTING_STEPS+=' other-builds'
 
 # In `./dev test release`: the program from the package.
 PACKAGED=''
@@ -348,14 +349,25 @@ step_provisioning() {
     run_logged tests/packaging/run.sh provisioning
 }
 
-step_arm() {
+# A step of its own, so that a release compiles these while other steps wait for daemons.
+step_other-builds() {
+    build_earlier_releases
+    build_for_arm
+}
+
+build_for_arm() {
     local architecture
-    build_for_packages
+    build wasm
     for architecture in arm64 armhf; do
         run_logged python3 -B packaging/cross.py $architecture "$WASM"
         run_logged cmake --build build/$architecture -j "$JOBS" \
             --target grapevine grapevine-portable test_portable
     done
+}
+
+step_arm() {
+    build_for_packages
+    build_for_arm
     run_logged tests/packaging/run.sh arm
 }
 
@@ -433,6 +445,7 @@ need_for_steps() {
             old-programs) sections+=(clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
             upgrades) sections+=(released) ;;
+            other-builds) sections+=(released site package roots arm64 armhf) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             deploys | setup) sections+=(roots install) ;;
