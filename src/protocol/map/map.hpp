@@ -259,7 +259,8 @@ public:
     void compare(Moment moment, MemberId peer, std::uint64_t summary);
     /// `peer` has answered. If it is the first one after a start with stored cells, compares with
     /// it at once, because users already read these cells. For kSettleMs comparisons then include
-    /// the newest cells and do not pause: the stream does not bring what was written before.
+    /// the newest cells and do not pause: the stream does not bring what was written before. A
+    /// newcomer has caught up only when it has what this first member has.
     void introduce(Moment moment, MemberId peer);
     void peer_left(MemberId peer);
     /// Sends the changes of services that wait (service_batch.hpp).
@@ -420,7 +421,12 @@ private:
     wire::StateHello hello(const FloorView* asker) const;
     /// Takes over the other's salt and floor if needed. True if its cells may be compared to ours.
     bool agree(MemberId from, const wire::StateHello& theirs);
-    void note_progress(bool is_complete);
+    /// True if the exchange has brought all that we can get from its peer.
+    [[nodiscard]] bool note_progress(bool is_complete);
+    /// Whether we lack nothing if we have what `peer` has.
+    [[nodiscard]] bool is_reference(MemberId peer) const {
+        return has_caught_up() || joined_through_ == kNobody || joined_through_ == peer;
+    }
     void note_left_out(std::uint64_t count);
     [[nodiscard]] wire::StatePosition start_of_newest(std::uint64_t bytes_max) const;
     bool want_newest(MemberId from, std::uint64_t lacking);
@@ -495,6 +501,8 @@ private:
     Instant mixed_until_{};  ///< A release up to 0.3.0 has said hello shortly before this.
     bool has_synced_ = false;
     bool has_caught_up_ = false;
+    /// Of a newcomer, while that member answers. Any other may be new too, and lack the same cells.
+    MemberId joined_through_ = kNobody;
     std::uint64_t complete_exchanges_ = 0;
     RepairWatch repairs_;
     Instant upkeep_at_{};  ///< When the floor is checked next.

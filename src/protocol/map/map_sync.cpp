@@ -83,6 +83,11 @@ void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
     if (summary == this->summary()) {
         refused_.erase(peer);
         repairs_.agreed(peer);
+        if (!is_reference(peer)) {
+            if (summary != 0) return begin_if_due(joined_through_);
+            // An empty map costs no messages. If there are cells, one of the next pings shows it.
+            if (++complete_exchanges_ < kCatchUpExchanges) return;
+        }
         has_synced_ = true;
         const Stamp now = stamp_at(moment.unix_ms);
         floor_.note_synced(now);
@@ -99,6 +104,7 @@ void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
 }
 
 void SharedMap::introduce(Moment moment, MemberId peer) {
+    if (joined_through_ == kNobody && floor_.view().synced == Stamp()) joined_through_ = peer;
     if (catch_up_until_ != kNever) return;
     observe(moment);
     catch_up_until_ = moment.now + std::chrono::milliseconds(kSettleMs);
@@ -162,24 +168,28 @@ void SharedMap::step() {
     exchange_->quiet_at = moment_.now + slowdown_ * kPatience;
 }
 
-void SharedMap::note_progress(bool is_complete) {
+bool SharedMap::note_progress(bool is_complete) {
     const Exchange& ended = *exchange_;
     if (ended.first_need || ended.attempts > kAttempts) {
         repairs_.attempted(moment_.now, ended.peer, ended.first_need);
     } else if (is_complete) {
         repairs_.agreed(ended.peer);
     }
-    if (!is_complete || !ended.is_heard || repairs_.awaited()) return;
-    if (!ended.first_need || ++complete_exchanges_ >= kCatchUpExchanges) has_caught_up_ = true;
+    if (ended.attempts > kAttempts && ended.peer == joined_through_) joined_through_ = kNobody;
+    if (!is_complete || !ended.is_heard || repairs_.awaited()) return false;
+    return !ended.first_need || (fetching_ == 0 && ++complete_exchanges_ >= kCatchUpExchanges);
 }
 
 void SharedMap::finish_exchange(bool is_complete) {
-    note_progress(is_complete);
+    if (note_progress(is_complete)) {
+        if (!is_reference(exchange_->peer)) return begin(joined_through_);
+        has_caught_up_ = true;
+    }
     const bool has_needs = exchange_->ranges.need_count() > 0;
     const std::uint64_t left_out = exchange_->ranges.left_out_count();
     if (left_out > 0 && !has_needs && copying_from_ == kNobody) note_left_out(left_out);
     if (is_complete && left_out == 0 && !has_needs && exchange_->ranges.have_count() == 0 &&
-        exchange_->is_heard) {
+        exchange_->is_heard && is_reference(exchange_->peer)) {
         floor_.note_synced(stamp_at(moment_.unix_ms));
         has_synced_ = true;
     }
@@ -368,6 +378,7 @@ void SharedMap::adopt_salt(const wire::StateSalt& salt) {
 
 void SharedMap::peer_left(MemberId peer) {
     if (exchange_ && exchange_->peer == peer) finish_exchange(false);
+    if (peer == joined_through_) joined_through_ = kNobody;
     agreed_.erase(peer);
     refused_.erase(peer);
     floor_.note_departure();

@@ -91,6 +91,49 @@ TEST(SharedMap, a_second_after_a_restart_comparisons_leave_the_newest_writes_out
     EXPECT_TRUE(net.converge(seconds(5)));
 }
 
+TEST(SharedMap, newcomers_that_agree_with_each_other_have_not_caught_up) {
+    constexpr std::size_t kMembers = 8;
+    constexpr std::size_t kKeys = 20;
+    MapNetwork net(kMembers, 3);
+    net.lose_spreads(true);
+    for (std::size_t key = 0; key < kKeys; ++key)
+        net.put(0, std::to_string(key), std::string(2000, 'x'));
+    net.sleep(seconds(2));
+    for (std::size_t index = 1; index < kMembers; ++index) net.introduce(index, 0);
+    for (int step = 0; step < 500; ++step) {
+        net.run(MapNetwork::kStep);
+        for (std::size_t index = 1; index < kMembers; ++index)
+            ASSERT_TRUE(!net.map(index).has_caught_up() || net.map(index).cells().count() == kKeys);
+    }
+    for (std::size_t index = 1; index < kMembers; ++index)
+        EXPECT_TRUE(net.map(index).has_caught_up());
+}
+
+TEST(SharedMap, a_newcomer_whose_first_member_is_silent_catches_up_with_another) {
+    MapNetwork net(3, 3);
+    net.put(0, "key", "value");
+    net.run(seconds(2));
+    net.replace(2);
+    net.introduce(2, 0);
+    net.stop(0);
+    net.run(seconds(1));
+    EXPECT_FALSE(net.map(2).has_caught_up());
+    net.run(seconds(10));
+    EXPECT_TRUE(net.map(2).has_caught_up());
+    EXPECT_EQ(net.value(2, "key"), "value");
+}
+
+TEST(SharedMap, newcomers_find_out_without_a_message_that_the_map_is_empty) {
+    MapNetwork net(3, 3);
+    net.introduce(2, 0);
+    net.stop(0);
+    net.run(seconds(3));
+    EXPECT_FALSE(net.map(2).has_caught_up());
+    net.run(seconds(30));
+    EXPECT_TRUE(net.map(2).has_caught_up());
+    EXPECT_EQ(net.at(2).sent_bytes, 0U);
+}
+
 TEST(SharedMap, increments_from_anywhere_add_up) {
     MapNetwork net(3, 4, 0.2);
     for (int round = 0; round < 50; ++round) {
