@@ -144,8 +144,10 @@ std::string withdrawal_line(const json::value& withdrawal) {
     if (const std::int64_t dropped = number_at(withdrawal, "dropped"); dropped > 0)
         parts.push_back(fmt::format("gone, and no longer admitted: {}", hosts_text(dropped)));
     if (!kept.empty()) {
-        parts.push_back(fmt::format("still admitted: {} ({}), so evict those that you do not know",
-                                    hosts_text(kept.size()), control::some_of(kept)));
+        parts.push_back(
+            fmt::format("still admitted: {} ({}), so evict those that you do not know "
+                        "('grapevine admission' lists all)",
+                        hosts_text(kept.size()), control::some_of(kept)));
     }
     return parts.empty() ? "" : fmt::format("{}\n", fmt::join(parts, "; "));
 }

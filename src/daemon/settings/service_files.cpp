@@ -408,7 +408,7 @@ ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::
     for (auto& [path, why] : problems) {
         const auto used = fitting.by_path().find(path);
         if (used != fitting.by_path().end() && std::ranges::count(read.files, used->second) == 0)
-            why.message += " (its previous definition stays until the daemon restarts)";
+            why.message += " (its previous definition stays)";
         selected.problems.push_back({path, std::move(why)});
     }
     return selected;
