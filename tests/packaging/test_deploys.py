@@ -123,11 +123,13 @@ class Site:
                 self._boot("beta")
             expected = following.text if following and following.kind == "output" else ""
             # The reader looks again only where the page says that it takes time.
-            if re.search("A moment later|Within a few seconds", said):
-                until(lambda: ends_with(self.machines["gamma"].attempt(example.text).stdout,
-                                        expected))
+            gamma = self.machines["gamma"]
+            # One good look counts, because the old workers of nginx still answer during a reload.
+            has_come = re.search("A moment later|Within a few seconds", said) and until(
+                lambda: ends_with(gamma.attempt(example.text).stdout, expected))
             shown = self._paste(example)
-            check(ends_with(shown, expected), f"{example.place}: {example.section}", shown)
+            check(has_come or ends_with(shown, expected), f"{example.place}: {example.section}",
+                  shown, gamma.attempt("journalctl -n 40").stdout)
 
     def deploy(self, stop_seconds: int = 0) -> None:
         """The tutorial's script, for the next version, which will need so long to stop."""
