@@ -122,13 +122,12 @@ class Site:
                 output_of(*self.in_network_of("beta"), "ip", "link", "set", "lan", "up")
                 self._boot("beta")
             expected = following.text if following and following.kind == "output" else ""
-            # The reader looks again only where the page says that it takes time.
             gamma = self.machines["gamma"]
-            # One good look counts, because the old workers of nginx still answer during a reload.
-            has_come = re.search("A moment later|Within a few seconds", said) and until(
-                lambda: ends_with(gamma.attempt(example.text).stdout, expected))
+            # The reader looks again only where the page says that it takes time.
+            if re.search("A moment later|Within a few seconds", said):
+                until(lambda: ends_with(gamma.attempt(example.text).stdout, expected))
             shown = self._paste(example)
-            check(has_come or ends_with(shown, expected), f"{example.place}: {example.section}",
+            check(ends_with(shown, expected), f"{example.place}: {example.section}",
                   shown, gamma.attempt("journalctl -n 40").stdout)
 
     def deploy(self, stop_seconds: int = 0) -> None:
