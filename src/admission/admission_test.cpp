@@ -289,6 +289,26 @@ TEST_F(Admitting, the_largest_role_fits_a_datagram) {
     EXPECT_FALSE(try_encode_fields(Ticket{.sponsors = std::vector(kSponsorsMax + 1, key(1))}));
 }
 
+TEST_F(Admitting, a_withdrawal_shares_its_datagram_with_the_hosts_that_stay) {
+    const Ruling stays = sign({.kind = Kind::member,
+                               .key = key(1),
+                               .name = "web-17.eu-west-1.example.com",
+                               .role = {"web"},
+                               .ticket = key(2)});
+    for (const std::size_t hosts : {1U, 4U, 20U}) {
+        for (std::size_t others = 0; others < 12; ++others) {
+            Messages messages(others, Sums{});
+            messages.insert(messages.end(), hosts, stays);
+            messages.emplace_back(sign({.kind = Kind::voided, .key = key(2)}));
+            const Bytes last =
+                encode_sections(wire::native::SectionType::admission, messages).back();
+            // The type and the length of the section take three bytes.
+            EXPECT_GT(decode_messages(ByteView(last).subspan(3)).value().size(),
+                      std::min<std::size_t>(hosts, 4));
+        }
+    }
+}
+
 TEST_F(Admitting, a_sponsor_needs_both_clocks_in_the_period) {
     EXPECT_EQ(sponsor.countersign(claim(1), {99'999, 450'000}, batch).error(), Reason::early);
     EXPECT_EQ(sponsor.countersign(claim(1), {450'000, 500'000}, batch).error(), Reason::expired);

@@ -34,13 +34,38 @@ void fields(auto& coder, Of<Message> auto& message) {
     std::visit([&](auto& each) { fields(coder, each); }, message);
 }
 
-std::vector<Bytes> encode_sections(wire::native::SectionType type, const Messages& messages) {
-    constexpr std::size_t kFrameBytes = 3;
-    constexpr std::size_t kBodyBytes =
-        kPacketBytesMax - kProofBytesMax - wire::native::kPairTagSectionBytes - kFrameBytes;
-    std::vector<Bytes> sections;
+namespace {
+
+constexpr std::size_t kFrameBytes = 3;
+constexpr std::size_t kBodyBytes =
+    kPacketBytesMax - kProofBytesMax - wire::native::kPairTagSectionBytes - kFrameBytes;
+
+/// The encoded messages, in parts that no section divides. Datagrams are lost and overtake each
+/// other, so a ruling that voids passes is joined to the rulings of the hosts that stay, which
+/// precede it, as far as they fit.
+std::vector<Bytes> encode_parts(const Messages& messages) {
+    std::vector<Bytes> parts;
+    std::size_t members = 0;  // How many of the last parts are rulings about members.
     for (const Message& message : messages) {
-        const Bytes bytes = encode_fields(message);
+        const auto* const ruling = std::get_if<Ruling>(&message);
+        const bool voids = ruling != nullptr && ruling->kind >= Ruling::Kind::evicted;
+        Bytes part = encode_fields(message);
+        for (; voids && members > 0 && parts.back().size() + part.size() <= kBodyBytes; --members) {
+            Writer(parts.back()).bytes(part);
+            part = std::move(parts.back());
+            parts.pop_back();
+        }
+        parts.push_back(std::move(part));
+        members = ruling != nullptr && ruling->kind == Ruling::Kind::member ? members + 1 : 0;
+    }
+    return parts;
+}
+
+}  // namespace
+
+std::vector<Bytes> encode_sections(wire::native::SectionType type, const Messages& messages) {
+    std::vector<Bytes> sections;
+    for (const Bytes& bytes : encode_parts(messages)) {
         assert(bytes.size() <= kBodyBytes);
         if (sections.empty() || sections.back().size() + bytes.size() > kBodyBytes)
             sections.emplace_back();

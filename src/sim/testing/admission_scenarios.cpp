@@ -42,10 +42,17 @@ struct Grown : AdmissionWorld {
 
 std::string switching(std::uint64_t seed) {
     Grown group(seed);
-    // m3 gets the rulings by anti-entropy, and so in any order.
     group.world.cut({0, 1, 2, 4, 5}, {3});
     group.order(
         1, {Action::withdraw, {admission::invitation_id(group.machines[4].ticket->ticket.key)}});
+    // m3 gets the withdrawal before the rulings that keep m4 and m5, as after a lost datagram.
+    const admission::Ruling* const withdrawal = group.world.overlay(1).ledger().find(
+        admission::Ruling::Kind::voided,
+        crypto::member_id_of(group.machines[4].ticket->ticket.key));
+    if (withdrawal == nullptr) return "m1 has no withdrawal";
+    group.world.command(3, "withdrawal", [&](overlay::Overlay& overlay, Instant now) {
+        return overlay.gates(now)->take_rulings(now, {*withdrawal}).has_value();
+    });
     group.expect_no_gap(group.all, 20ms);
     group.world.heal();
     for (const Action action : {Action::report, Action::off, Action::enforce, Action::off}) {
