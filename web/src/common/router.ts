@@ -82,8 +82,9 @@ export function overlayAddress(overlay: string, part: OverlayPage = "overview", 
 export const route = signal<Route>(parseRoute(typeof location === "undefined" ? "" : location.hash));
 
 if (typeof window !== "undefined") {
-  window.addEventListener("hashchange", () => {
-    route.value = parseRoute(location.hash);
+  // The lab can replace the address between its change and this event.
+  window.addEventListener("hashchange", ({ newURL }) => {
+    route.value = parseRoute(newURL === "" ? location.hash : new URL(newURL).hash);
   });
 }
 

@@ -137,6 +137,15 @@ test("requests wait until the socket is open, up to a limit", () => {
   player.close();
 });
 
+test("a start replaces a start that has no answer yet", async () => {
+  const player = new LabPlayer(open);
+  player.start(kLink);
+  player.start("experiment=rumor&members=1");
+  await vi.waitFor(() => expect(player.problem.value).toContain("members"));
+  expect([player.phase.value, player.link.value]).toEqual(["idle", ""]);
+  player.close();
+});
+
 test("a lost connection is reported, and the next start opens another socket", () => {
   const sockets: FakeLabSocket[] = [];
   const player = new LabPlayer(() => {

@@ -71,6 +71,8 @@ export class LabPlayer {
 
   start(link: string): void {
     this.problem.value = "";
+    // The answer to an earlier start would be taken for the answer to this one.
+    if (this.phase.value === "connecting") this.close();
     if (this.socket_ === null) this.connect();
     this.phase.value = "connecting";
     this.send({ type: "start", link });
@@ -156,7 +158,10 @@ export class LabPlayer {
   close(): void {
     this.stopStepping();
     clearTimeout(this.drawTimer_);
+    this.drawTimer_ = undefined;
+    this.waiting_ = [];
     if (this.socket_ === null) return;
+    this.socket_.onopen = null;
     this.socket_.onclose = null;
     this.socket_.onmessage = null;
     this.socket_.close();
@@ -277,7 +282,7 @@ export class LabPlayer {
           this.stepOn();
           return;
         }
-        if (this.phase.value !== "ended") this.phase.value = "paused";
+        if (this.phase.value !== "ended" && this.phase.value !== "connecting") this.phase.value = "paused";
         this.redraw();
         return;
       case "playing":
