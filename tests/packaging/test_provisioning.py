@@ -34,6 +34,8 @@ def play(machine: Machine, *flags: str, **variables: object) -> tuple[int | None
     """The number of changes, or None after a failure; and the most detailed output."""
     (machine.root / "srv/ansible/test.json").write_text(
         json.dumps({f"grapevine_{name}": value for name, value in {**SEEDS, **variables}.items()}))
+    # The runs of these tests together would pass the unit's limit of five starts in a minute.
+    machine.run("systemctl reset-failed")
     done = machine.attempt(f"""cd /srv/ansible; export LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1
         ansible-playbook -i inventory.yml site.yml -e @secrets.yml --vault-password-file password \
             -e @test.json -c local --limit $HOSTNAME.example --diff -vvv {shlex.join(flags)}""")
@@ -145,7 +147,7 @@ def test_the_short_way_needs_only_an_invitation() -> None:
     alpha, beta = site()
     for machine in (alpha, beta):
         machine.run(f"systemctl stop grapevine && rm /var/lib/grapevine/state.db* && : > {CONFIG}"
-                    " && systemctl start grapevine")
+                    " && systemctl reset-failed && systemctl start grapevine")
     invitation = alpha.run("grapevine init prod --uses 50 2>/dev/null").split()[2]
     # From its beginning, because it ends with the operator's public key, which the log shows.
     SECRETS.append(invitation.partition("gv2.")[2][:30])
