@@ -136,7 +136,9 @@ class Run(unittest.TestCase):
         self.assertIn(self.memory_mib, range(500, MEMORY_MIB_MAX))
 
         # The check can fail: this line goes in for a second time.
-        line = self.shell(f"curl {INGEST}/counts").splitlines()[0].removeprefix("1 ")
+        # While Kafka changes the leader of a partition, /counts asks to try again.
+        counts = self.shell(f"until curl -s {INGEST}/counts | grep '^1 '; do sleep 0.2; done")
+        line = counts.splitlines()[0].removeprefix("1 ")
         self.shell(f"curl -d '{line}' {INGEST}/lines")
         self.shell(f"until curl {INGEST}/counts | grep -x '2 {line}'; do sleep 0.2; done")
         self.assertIn(" 1 too often", self.shell(f"{RUN} check", 1))
