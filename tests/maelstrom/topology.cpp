@@ -26,7 +26,7 @@ std::optional<MemberId> Topology::member_of(std::string_view node) const {
 }
 
 const std::string& Topology::name_of(MemberId member) const {
-    return nodes_.at(member.value() - 1);
+    return nodes_.at(static_cast<std::size_t>(member.value() - 1));
 }
 
 std::vector<MemberId> Topology::pick(Random& random, std::size_t count, MemberId except) const {

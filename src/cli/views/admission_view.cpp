@@ -141,8 +141,10 @@ std::string withdrawal_line(const json::value& withdrawal) {
         parts.push_back(fmt::format("the invitation{} {} {} withdrawn", ids.size() > 1 ? "s" : "",
                                     control::some_of(ids), ids.size() > 1 ? "are" : "is"));
     }
-    if (const std::int64_t dropped = number_at(withdrawal, "dropped"); dropped > 0)
-        parts.push_back(fmt::format("gone, and no longer admitted: {}", hosts_text(dropped)));
+    if (const std::int64_t dropped = number_at(withdrawal, "dropped"); dropped > 0) {
+        parts.push_back(fmt::format("gone, and no longer admitted: {}",
+                                    hosts_text(static_cast<std::size_t>(dropped))));
+    }
     if (!kept.empty()) {
         parts.push_back(
             fmt::format("still admitted: {} ({}), so evict those that you do not know "
