@@ -15,6 +15,18 @@ namespace {
 /// Readers that are behind are named this long before the asker stops waiting.
 constexpr Duration kAnswerTravel = std::chrono::milliseconds(500);
 
+bool has_whole_lists(const service::Registry& registry) {
+    return registry.follower().is_settled() && !registry.follower().is_partial();
+}
+
+auto renderers_in(const service::ReaderBook& book) {
+    auto readers = book.attached();
+    std::erase_if(readers, [](const auto& each) {
+        return each.second->kind != control::ReaderKind::renderer;
+    });
+    return readers;
+}
+
 }  // namespace
 
 Readers::~Readers() {
@@ -29,14 +41,21 @@ Readers::~Readers() {
 
 Readers::Attachment Readers::attach(control::AttachedReader reader,
                                     std::function<void(const control::ListDemand&)> demand) {
+    const bool is_renderer = reader.kind == control::ReaderKind::renderer;
     const Number number = book_.attach(driver_.now(), std::move(reader));
     demands_.emplace(number, std::move(demand));
     advance_soon();
-    return {number, {nullptr, lifetime_.guard([this, number](void*) {
-                         demands_.erase(number);
-                         if (!is_closed_) book_.detach(driver_.now(), number);
-                         advance_soon();
-                     })}};
+    const auto detach = [this, number, is_renderer](void*) {
+        demands_.erase(number);
+        // A renderer may have written its first files since the last tick, and they stay in use.
+        if (is_renderer && !is_closed_ && has_whole_lists(registry_)) {
+            for (const auto& each : rendered_.tick(driver_.now(), renderers_in(book_)))
+                driver_.defer(lifetime_.guard([this, each] { perform(each); }));
+        }
+        if (!is_closed_) book_.detach(driver_.now(), number);
+        advance_soon();
+    };
+    return {number, {nullptr, lifetime_.guard(detach)}};
 }
 
 void Readers::has_list(Number reader, const std::string& name, std::uint64_t index,
@@ -65,8 +84,7 @@ void Readers::add_conditions(const std::string& overlay,
 
 void Readers::note_caller(const std::string& name, control::CallerWish wish, control::Asking asking,
                           Duration waits) {
-    const service::Follower& follower = registry_.follower();
-    if (follower.is_settled() && !follower.is_partial())
+    if (has_whole_lists(registry_))
         callers_.note(driver_.now(), name, std::move(wish), asking, waits);
     if (registry_.selector().has_news()) driver_.wake_at(driver_.now());
 }
@@ -76,21 +94,16 @@ void Readers::tick(std::vector<std::string> absent,
     absent_.clear();
     for (const std::string& name : absent) absent_.emplace(control::dns_label(name), name);
     callers_.set_absent(std::move(absent));
-    const service::Follower& follower = registry_.follower();
-    if (is_closed_ || !follower.is_settled() || follower.is_partial()) return;
+    if (is_closed_ || !has_whole_lists(registry_)) return;
     const Instant now = driver_.now();
-    auto renderers = book_.attached();
     std::set<std::pair<std::string_view, control::CallerWish>> subscriptions;
-    for (const auto& [number, reader] : renderers) {
+    for (const auto& [number, reader] : book_.attached()) {
         for (const std::string& name : reader->names) subscriptions.emplace(name, reader->wish);
     }
     for (const auto& [name, wish] : subscriptions)
         callers_.note(now, std::string(name), wish, control::Asking::standing, {});
     callers_.tick(now, is_awaited);
-    std::erase_if(renderers, [](const auto& each) {
-        return each.second->kind != control::ReaderKind::renderer;
-    });
-    for (service::ReaderBook::Demand& demand : rendered_.tick(now, renderers))
+    for (service::ReaderBook::Demand& demand : rendered_.tick(now, renderers_in(book_)))
         perform(std::move(demand));
 }
 

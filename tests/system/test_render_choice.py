@@ -69,6 +69,21 @@ class Choices(RenderTest):
         self.ask("GET", "/services/ensemble")
         render.wait(lambda: "ensemble" in self.failovers())
 
+    def test_the_outdated_file_of_a_renderer_that_ended_right_after_its_start_is_a_problem(self):
+        # The daemon looks at its renderers once a second, so it can meet one of them by chance.
+        names = ("brief-a", "brief-b", "brief-c")
+        for name in names:
+            self.ask("PUT", f"/services/{name}", {"port": 1})
+            render = self.renderer(
+                '[template.t]\ntarget = "out"\nformat = "words"\ntext = "{{#s}}{{port}}{{/s}}"\n'
+                f'read.s = {{ service = "{name}", choose = true }}\n{QUICK}')
+            render.start().expect("out", "1")
+            render.stop()
+            render.wait(lambda: "not connected" in self.one.run("service", "readers", name)[1])
+            self.ask("PUT", f"/services/{name}", {"port": 2})
+        for name in names:
+            render.wait(lambda: f"no present instance of {name}" in self.ask("GET", "/status").text)
+
 
 if __name__ == "__main__":
     unittest.main()
