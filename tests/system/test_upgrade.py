@@ -15,13 +15,15 @@ from harness import BINARY, KEY, Follower, all_see, check, end, free_port, main,
 from test_mixture import RELEASE_WITHOUT_SERVICES, Member, Release, with_each_release
 
 RELEASES_WITHOUT_ADMISSION = ("eab10b4", "3e04c9e", "8ca5e595")
+# Right after its start, its HTTP API lists only the instances of the hosts that it has met.
+RELEASE_WITH_EARLY_LISTS = "3e04c9e"
 
 
 class Host:
     """A daemon with an application that publishes and subscribes."""
 
-    def __init__(self, member: Member) -> None:
-        self.member = member
+    def __init__(self, member: Member, release: Release) -> None:
+        self.member, self.release = member, release
         self.followers: list[Follower] = []
         self.accepted: list[str] = []
         self.is_up = threading.Lock()  # Held during a restart.
@@ -35,7 +37,8 @@ class Host:
             payload = f"{self.member.name} {len(self.accepted)}"
             with self.is_up:
                 answer = self.member.publish("load", payload)
-                assert not instances or self.count_instances() == instances, "a list has a gap"
+                assert not instances or self.count_instances() == instances, (
+                    f"the list of {self.member.name} has a gap; it runs {self.member.program}")
             assert answer.status == 202, answer.text
             self.accepted.append(payload)
 
@@ -51,6 +54,8 @@ class Host:
             self.member.stop()
             self.member.program = program
             self.start()
+            if self.release == (RELEASE_WITH_EARLY_LISTS, program):
+                wait_until(lambda: self.count_instances() == 5, 30, "it lists all instances")
 
     def received(self) -> set[str]:
         return {payload for follower in self.followers for payload in follower.payloads()}
@@ -99,7 +104,7 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
                                 "--bind", address, "--seed", addresses[0], "--seed", addresses[1],
                                 f"--operator={operator}"]
             stack.callback(end, member)
-            hosts.append(Host(member))
+            hosts.append(Host(member, release))
             hosts[-1].start()
         all_see({host.member.name: host.member for host in hosts})
         serving = [] if release.commit == RELEASE_WITHOUT_SERVICES else hosts
