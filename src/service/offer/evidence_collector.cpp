@@ -30,6 +30,21 @@ bool has_failing_host_check(const control::ServiceRow& row) {
                                             &control::ListedCheck::status);
 }
 
+/// A link leads to an address, so it stays broken when a new member takes that address.
+void inherit_broken_link(const HostTable& table, MemberId heir, std::set<MemberId>& unreached) {
+    const HostRecord& host = table.records().at(heir);
+    const std::vector<Endpoint>& addresses = host.visible.description.addresses;
+    if (!host.is_present() || heir == table.self()) return;
+    for (const MemberId id : table.hosts_at(addresses)) {
+        if (id == heir || !unreached.contains(id)) continue;
+        const HostRecord& former = table.records().at(id);
+        if (former.visible.description.addresses != addresses) continue;
+        unreached.insert(heir);
+        // From now on, the answers of the heir show whether the link works.
+        if (!former.is_present()) unreached.erase(id);
+    }
+}
+
 }  // namespace
 
 // -- Facts about hosts --
@@ -133,6 +148,8 @@ EvidenceCollector::Collected EvidenceCollector::collect(Instant now,
         const control::ServiceInstance& instance = row->instance;
         if (!instance.is_available && row->fallback == control::Fallback::none) continue;
         const MemberId id = row->host_id;
+        if (!unreached_.empty() && !paths_.contains(id))
+            inherit_broken_link(catalogue_.host_table(), id, unreached_);
         const Evidence::Daemon daemon = daemon_of(*row, id);
         if (daemon == Evidence::Daemon::answers && translated_.empty() &&
             !probes_.has_targets(list.name(), id))
@@ -193,7 +210,9 @@ void EvidenceCollector::collect_unheard(Instant now, const Subject& one, Evidenc
     const control::ServiceInstance& instance = one.row.instance;
     if (daemon == Evidence::Daemon::silent) {
         // The daemon before this one may have found that, and such a machine gets no more probes.
-        if (one.host.was_found_off) unreached_.insert(one.host_id);
+        if (one.host.was_found_off && !unreached_.contains(one.host_id) &&
+            catalogue_.host_table().heir_of(one.host, one.host.visible) == nullptr)
+            unreached_.insert(one.host_id);
         const Instant end = gone_at(one);
         if (now >= end) return;
         collected.valid_until = std::min(collected.valid_until, end);

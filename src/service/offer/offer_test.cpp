@@ -277,6 +277,34 @@ TEST_F(OfferTest, a_broken_link_is_remembered_when_the_pings_begin_again) {
     EXPECT_EQ(used(), "23");
 }
 
+TEST_F(OfferTest, a_broken_link_stays_broken_for_a_new_member_at_its_address) {
+    add({2, 3});
+    ports[2] = ports[7] = PortAnswer::silent;
+    selector.take_paths(now, {.verdicts = {{.host = id(2), .is_silent = true}}});
+    EXPECT_EQ(used(2s), "3");
+    become({2}, dead);
+    become({7}, alive, 2);
+    publish({7});
+    EXPECT_EQ(used(0s), "3");
+    EXPECT_EQ(used(2s), "3");
+    ports.clear();
+    selector.take_paths(now, {.verdicts = {{.host = id(7)}}});
+    EXPECT_EQ(used(2s), "37");
+    selector.start();
+    selector.advance(now);
+    EXPECT_EQ(used(0s), "37") << "the doubt does not return when the pings begin again";
+}
+
+TEST_F(OfferTest, a_new_member_at_an_address_that_answered_is_used_at_once) {
+    add({2, 3});
+    become({2}, dead);
+    used(2s);
+    become({7}, alive, 2);
+    used();
+    publish({7});
+    EXPECT_EQ(used(0s), "37");
+}
+
 TEST_F(OfferTest, a_machine_that_was_off_before_our_restart_must_answer_this_host) {
     add({2});
     become({2}, dead);
