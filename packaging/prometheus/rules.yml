@@ -24,7 +24,8 @@ groups:
           instance_overlay:grapevine_members_reached:sum
           == on (overlay) group_left overlay:grapevine_members_reached:max
       # The two halves of a split overlay can be the larger one in turn. So a daemon that reaches more
-      # than half as many members as the best one keeps a critical alert open.
+      # than half as many members as the best one keeps a critical alert open. For the alert of
+      # their own isolation, all isolated daemons count as one such half.
       - record: overlay_id:grapevine_problem:present
         expr: |
           group by (overlay, id, kind) (
@@ -32,6 +33,8 @@ groups:
             and on (instance, overlay) instance_overlay:grapevine_members_reached:best
             or label_replace(grapevine_alert_since_seconds, "id", "$1", "incident", "(.*)")
             and on (instance, overlay) 2 * instance_overlay:grapevine_members_reached:sum
+              > on (overlay) group_left overlay:grapevine_members_reached:max
+            or on (overlay, id) 2 * count by (overlay, id) (grapevine_problem_since_seconds{kind="isolated"})
               > on (overlay) group_left overlay:grapevine_members_reached:max)
       # For dashboards and rules of your own. Prometheus renames `service` if the target has it too.
       - record: overlay_service:grapevine_service_state:present

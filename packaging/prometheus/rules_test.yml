@@ -137,6 +137,25 @@ tests:
           - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 21}
           - {labels: '{alertname="GrapevinePartition", id="isolated"}', value: 19}
 
+  - name: a partition goes on while two daemons meet and two stay isolated, and ends when one is left
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 1x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="isolated", kind="isolated"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="isolated", alert="partition"}', values: 1x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 1x9 3x10}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_problem_since_seconds{instance="b", overlay="o", id="isolated", kind="isolated"}', values: 1x9 stale}
+      - {series: 'grapevine_members{instance="c", overlay="o", status="alive"}', values: 1x4 2x4 3x10}
+      - {series: 'grapevine_problems{instance="c", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_problem_since_seconds{instance="c", overlay="o", id="isolated", kind="isolated"}', values: 1x4 stale}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevinePartition", id="isolated"}', value: 10}
+
   - name: a daemon that is cut off is a dead member, and its view is ignored
     interval: 1m
     input_series:
