@@ -121,7 +121,12 @@ bool Clocks::decide(const std::vector<MemberId>& referees, const OffsetsMs& offs
     std::ranges::sort(clocks);
     const bool is_complete = clocks.size() == referees.size();
     const bool had_stepped = std::exchange(has_stepped_, false);
-    if (clocks.size() >= kMedianMin) {
+    // A broken link can hide a referee for days. It could not outvote two that agree.
+    const bool do_two_of_three_agree = referees.size() == kMedianMin && clocks.size() == 2 &&
+                                       clocks.back() - clocks.front() <= kToleranceMs;
+    const bool is_old_time_shared =
+        std::ranges::any_of(offsets, [&](const auto& each) { return !differs(each.second); });
+    if (clocks.size() >= kMedianMin || do_two_of_three_agree) {
         const std::int64_t median = clocks[clocks.size() / 2];
         // The noise of the measurement must not move our time back and forth.
         if (std::abs(median) <= kToleranceMs) {
@@ -136,8 +141,8 @@ bool Clocks::decide(const std::vector<MemberId>& referees, const OffsetsMs& offs
         lead_ms_ = clocks.back() > kToleranceMs ? static_cast<std::uint64_t>(clocks.back()) : 0;
         has_median_ = false;
         is_confirmed_ = true;
-    } else if (had_stepped) {
-        correction_ms_ = 0;
+    } else if (had_stepped || (!has_median_ && !offsets.empty())) {
+        if (!is_old_time_shared) correction_ms_ = 0;
         has_median_ = false;
     }
     return is_complete;

@@ -110,6 +110,29 @@ TEST_F(ClocksTest, a_correction_stays_while_the_referees_are_silent) {
     EXPECT_EQ(clocks.correction_ms(), kHour);
 }
 
+TEST_F(ClocksTest, two_of_three_referees_confirm_the_time_if_they_agree) {
+    silent = {MemberId(3)};
+    meet({-kHour, -kHour});
+    EXPECT_FALSE(clocks.is_confirmed());
+    others[MemberId(2)] = 0;
+    clocks.stepped(now, -kHour);
+    pass(0s);
+    EXPECT_TRUE(clocks.is_confirmed());
+    EXPECT_EQ(clocks.correction_ms(), 0);
+}
+
+TEST_F(ClocksTest, without_a_median_a_step_is_not_followed_if_a_member_has_the_old_time) {
+    meet({0, 0, 0});
+    silent = {MemberId(3), MemberId(4)};
+    others[MemberId(2)] = kHour;
+    clocks.stepped(now, -kHour);
+    pass(1min);
+    EXPECT_EQ(clocks.correction_ms(), kHour);
+    others[MemberId(2)] = 0;
+    pass(1min);
+    EXPECT_EQ(clocks.correction_ms(), 0) << "the other clock has made the same step";
+}
+
 TEST_F(ClocksTest, only_so_many_differing_members_are_followed) {
     meet({0, 0, 0, 0});
     for (std::size_t count = 0; count <= Clocks::kDifferingMax; ++count) {
