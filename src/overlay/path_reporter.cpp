@@ -27,7 +27,8 @@ std::optional<service::PathReport> PathReporter::look(Instant now, const Overlay
     if (now >= visit_at_) {
         visit_at_ = now + std::chrono::seconds(1);
         const auto before = std::exchange(translated_, translated_members(overlay));
-        has_changed = has_changed || before != translated_;
+        has_changed = has_changed || before != translated_ ||
+                      !overlay.node().state().refused_members().empty();
     }
     if (!has_changed) return std::nullopt;
     version_ = watch.version();
@@ -36,9 +37,13 @@ std::optional<service::PathReport> PathReporter::look(Instant now, const Overlay
     if (last_answer)
         report.unanswered_for =
             last_answer == Instant::min() ? Duration::max() : now - *last_answer;
+    // A member whose writes are dated ahead answers pings, but the results of its checks do not
+    // arrive. So its instances are probed, like those of a member whose answer is overdue.
+    const std::vector<MemberId> refused = overlay.node().state().refused_members();
     for (const protocol::PathWatch::Verdict& each : watch.verdicts()) {
-        report.verdicts.push_back(
-            {each.member, each.is_silent, each.round_trip, each.is_stale || each.is_overdue});
+        const bool is_overdue =
+            each.is_stale || each.is_overdue || std::ranges::count(refused, each.member) > 0;
+        report.verdicts.push_back({each.member, each.is_silent, each.round_trip, is_overdue});
     }
     return report;
 }

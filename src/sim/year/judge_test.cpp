@@ -53,6 +53,31 @@ TEST(Judge, a_host_that_loses_its_link_turns_to_its_own_instance_within_the_allo
     });
 }
 
+TEST(Judge, callers_notice_a_crash_on_a_host_whose_writes_are_dated_ahead) {
+    for_each_seed(3, [](std::uint64_t seed) {
+        Fleet fleet(seed);
+        while (fleet.size() < 3) fleet.grow();
+        std::size_t chosen = 0;
+        fleet.on_step = [&] { chosen = fleet.host(0).daemon->choose("web").size(); };
+        fleet.run(10s);
+        const std::size_t all = chosen;
+        // Host 1 can ask only one other clock, so it cannot tell that its own is wrong.
+        fleet.links().add({Links::Fault::Kind::cut, {1}, {2}});
+        fleet.kill_daemon(1);
+        fleet.set_clock(1, 1h);
+        fleet.start_daemon(1);
+        fleet.run(30s);
+        EXPECT_EQ(chosen, all);
+        fleet.break_program(1, Service::web, Program::State::stopped);
+        fleet.run(kHttpCheckAllowance);
+        EXPECT_FALSE(fleet.world().state(0).refused_members().empty());
+        EXPECT_EQ(chosen, all - 1);
+        fleet.set_clock(1, 0s);
+        fleet.run(10s);
+        EXPECT_TRUE(fleet.world().has_equal_state());
+    });
+}
+
 TEST(Judge, counts_a_page_for_which_nobody_was_needed) {
     for_each_seed(3, [](std::uint64_t seed) {
         EXPECT_EQ(scores_of(seed, Need::nobody, crash_and_wait).of(Score::needless), 1U);
