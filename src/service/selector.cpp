@@ -24,6 +24,14 @@ bool has_vote(const control::ServiceRow& row, const control::Outlook& outlook) {
            rank_of(outlook.evidence_of(row)) != control::Rank::out;
 }
 
+/// Also while the instance starts or fails, so that a broken link is known before it gets requests.
+bool is_path_watched(const control::ServiceRow& row) {
+    if (row.is_ordinary) return true;
+    const control::ServiceInstance& one = row.instance;
+    const bool is_member = one.host_status && control::is_present(*one.host_status);
+    return (one.is_available || is_member) && !one.is_own && !one.is_unwatched;
+}
+
 bool has_tag_of(const control::Policy& policy, const control::ServiceInstance& instance) {
     return std::ranges::any_of(policy.order, [&](const control::Policy::Tier& tier) {
         return tier.by == control::Policy::Tier::By::tag &&
@@ -214,22 +222,13 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
     if (const HostDescription* const own = catalogue_.own_description())
         outlook.own_zone = control::zone_of(own->labels, zone_label_);
     std::map<control::Outlook::Key, Instant> troubles;
-    // A host stays watched through a deploy, or we would forget that its link is broken.
-    auto stays = [watched = std::exchange(interest.hosts, {}),
-                  is_sorted = false](const control::ServiceRow& row) mutable {
-        if (!std::exchange(is_sorted, true)) std::ranges::sort(watched);
-        const control::HostStatus status = row.instance.host_status;
-        return status && control::is_present(*status) &&
-               std::ranges::binary_search(watched, row.host_id);
-    };
+    interest.hosts.clear();
     interest.renew_at = kNever;
     for (const auto& row : list.rows()) {
         const control::ServiceInstance& one = row->instance;
         const MemberId host = row->host_id;
         const bool is_new_host = interest.hosts.empty() || interest.hosts.back() != host;
-        if (is_new_host && (row->is_ordinary || ((one.is_available || stays(*row)) && !one.is_own &&
-                                                 !one.is_unwatched)))
-            interest.hosts.push_back(host);
+        if (is_new_host && is_path_watched(*row)) interest.hosts.push_back(host);
         if (outlook.is_steady(*row) && !control::has_host(interest.troubles, host)) continue;
         const auto key = [&] { return row->key(); };
         const control::Rank rank = rank_of(outlook.evidence_of(*row));

@@ -148,7 +148,7 @@ EvidenceCollector::Collected EvidenceCollector::collect(Instant now,
         const control::ServiceInstance& instance = row->instance;
         if (!instance.is_available && row->fallback == control::Fallback::none) continue;
         const MemberId id = row->host_id;
-        if (!unreached_.empty() && !paths_.contains(id))
+        if (!unreached_.empty() && (!paths_.contains(id) || paths_.at(id) == Path::overdue))
             inherit_broken_link(catalogue_.host_table(), id, unreached_);
         const Evidence::Daemon daemon = daemon_of(*row, id);
         if (daemon == Evidence::Daemon::answers && translated_.empty() &&

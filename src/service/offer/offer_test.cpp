@@ -295,6 +295,17 @@ TEST_F(OfferTest, a_broken_link_stays_broken_for_a_new_member_at_its_address) {
     EXPECT_EQ(used(0s), "37") << "the doubt does not return when the pings begin again";
 }
 
+TEST_F(OfferTest, the_link_to_a_failing_instance_is_watched_from_the_first_lookup) {
+    add({2, 3, 4});
+    report(2, {}, Status::critical);
+    report(4, {}, Status::critical);
+    become({4}, dead);
+    (void)selector.read(now, "web");
+    selector.advance(now);
+    EXPECT_EQ(std::get<Selector::WatchPaths>(selector.poll().value()).hosts,
+              (std::vector{id(2), id(3)}));
+}
+
 TEST_F(OfferTest, a_new_member_at_an_address_that_answered_is_used_at_once) {
     add({2, 3});
     become({2}, dead);
