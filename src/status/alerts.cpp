@@ -99,6 +99,13 @@ void Alerts::follow(Instant now, const Tallies& tallies, bool is_catching_up,
     deadline_ = kNever;
     const bool is_isolated = view.is_isolated();
     const std::map<Key, Finding> findings = findings_of(tallies, view);
+    // The calm minute can end while this daemon stalls. Outages that are hours apart would then add
+    // up to a page. An alert that has fired stays until the findings show whether it still holds.
+    std::erase_if(subjects_, [&](const auto& each) {
+        const Subject& subject = each.second;
+        return !subject.is_firing && !subject.is_resumed &&
+               subject.calm_since <= now - kRelapseTime;
+    });
     for (const auto& [key, finding] : findings) {
         if (finding.state == State::bad || finding.has_witness)
             subjects_.try_emplace(key, Subject{.bad_since = now});

@@ -622,6 +622,21 @@ TEST_F(IncidentsTest, a_crash_loop_is_one_page) {
     EXPECT_EQ(pages, Texts{"+service_down:db"});
 }
 
+TEST_F(IncidentsTest, short_outages_do_not_add_up_across_a_long_stall_of_the_daemon) {
+    add(2, "db", NoteKind::crashed, now_ms);
+    pass(50);
+    host(2).instances.clear();
+    add(2, "db", Status::passing);
+    pass(1);
+    now_ms += 90'000;
+    host(2).instances.clear();
+    add(2, "db", NoteKind::crashed, now_ms);
+    pass(60);
+    EXPECT_EQ(pages, Texts{});
+    pass(1);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
 TEST_F(IncidentsTest, after_a_restart_of_the_daemon_the_alerts_go_on_at_once) {
     add(2, "db", Status::starting);
     kill(4);
