@@ -98,8 +98,9 @@ ProblemView with_silent(ProblemView problem, const Hosts& silent, const Tallies&
     // A host that is cut off from a large overlay has no member that it could dismiss.
     if (problem.details.empty()) return problem;
     problem.is_dismissable = true;
-    problem.cure += is_in_use ? "; its instances still get requests, and this ends them: grapevine "
-                              : "; if that is for good: grapevine ";
+    problem.cure += is_in_use
+                        ? "; its instances can still get requests, and this ends that: grapevine "
+                        : "; if that is for good: grapevine ";
     problem.cure +=
         (problem.details.size() == 1 ? "retire --host " + shell_word(problem.details.front().host)
                                      : "dismiss " + shell_word(problem.id));

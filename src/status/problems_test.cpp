@@ -682,7 +682,7 @@ TEST_F(IncidentsTest, only_the_evidence_of_this_host_keeps_a_silent_daemon_from_
     const control::ProblemView& problem = shown.problems.at(0);
     EXPECT_EQ(problem.severity, control::Severity::warning);
     EXPECT_EQ(problem.consequences.at(0).text, "db is served by instances whose daemon is silent");
-    EXPECT_TRUE(problem.cure.contains("its instances still get requests"));
+    EXPECT_TRUE(problem.cure.contains("its instances can still get requests"));
     proven.clear();
     pass(61);
     EXPECT_EQ(pages.back(), "+service_down:db");
