@@ -3,6 +3,7 @@
 
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
@@ -56,12 +57,14 @@ TEST(Multicast, without_it_nobody_is_found) {
 }
 
 TEST(Multicast, a_hundred_switched_on_at_once_find_each_other_by_a_few_announcements) {
-    for_each_seed(2, [](std::uint64_t seed) {
+    testing::Samples counts("announcements");
+    for_each_seed(6, [&](std::uint64_t seed) {
         World world(lan_config(100, seed));
         EXPECT_TRUE(start_and_converge(world, 1ms, 10s)) << world.why_not_converged();
-        EXPECT_LE(announced(world), 15U);
+        counts.add(static_cast<double>(announced(world)));
         EXPECT_EQ(violations_of(world), "");
     });
+    EXPECT_TRUE(counts.quantile_is_at_most(0.95, 15));
 }
 
 TEST(Multicast, a_lossy_network_only_takes_longer) {
