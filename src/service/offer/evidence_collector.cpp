@@ -45,6 +45,16 @@ void inherit_broken_link(const HostTable& table, MemberId heir, std::set<MemberI
     }
 }
 
+/// A daemon that answers checks its instances itself. Their probes may have ended before that, by a
+/// drain or for lack of readers. Probes that still run keep their own findings.
+void forget_breaks(Catalogue& catalogue, MemberId id) {
+    const auto found = catalogue.host_table().records().find(id);
+    if (found == catalogue.host_table().records().end()) return;
+    const HostRecord& host = found->second;
+    if (host.status != control::MemberStatus::alive) return;
+    while (!host.breaks.empty()) catalogue.set_break(id, *host.breaks.begin(), /*has_break=*/false);
+}
+
 }  // namespace
 
 // -- Facts about hosts --
@@ -55,6 +65,7 @@ bool EvidenceCollector::take_paths(Instant now, const PathReport& report) {
         paths[verdict.host] = verdict.is_silent    ? Path::silent
                               : verdict.is_overdue ? Path::overdue
                                                    : Path::answers;
+        if (!verdict.is_silent && !verdict.is_overdue) forget_breaks(catalogue_, verdict.host);
     }
     const std::size_t reached = std::erase_if(unreached_, [&](MemberId id) {
         return (paths.contains(id) && paths.at(id) == Path::answers) ||

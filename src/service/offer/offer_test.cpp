@@ -252,6 +252,25 @@ TEST_F(OfferTest, after_a_break_a_daemon_that_has_returned_is_believed_as_a_last
     EXPECT_EQ(used(1s), "2");
 }
 
+TEST_F(OfferTest, a_break_ends_when_its_daemon_answers_although_the_probes_ended_earlier) {
+    check_path("/");
+    add({2, 3, 4});
+    selector.take_paths(now,
+                        {{{.host = id(2), .is_silent = true}, {.host = id(3), .is_silent = true}}});
+    ports = {{2, PortAnswer::refuses}, {3, PortAnswer::refuses}};
+    EXPECT_EQ(used(1s), "4");
+    for (const int host : {2, 3}) report(host, {}, Status::maintenance);
+    used();
+    ports.clear();
+    selector.take_paths(now, {{{id(2)}, {.host = id(3), .is_silent = true}}});
+    for (const int host : {2, 3}) report(host);
+    used(1min);
+    for (const int host : {2, 3}) report(host, {.is_restarting = true});
+    become({2, 3}, left);
+    EXPECT_EQ(used(0s), "24");
+    EXPECT_EQ(used(5s), "24") << "the daemon of 3 has not answered since its break";
+}
+
 TEST_F(OfferTest, a_first_lookup_does_not_prefer_a_primary_that_had_a_break_or_was_silent) {
     add({3}, {{std::string(control::kWhenSilentKey), "prefer"}});
     adjust = [](PublishedInstance& one) { one.is_tcp = true; };
