@@ -85,6 +85,11 @@ void Alerts::follow_bad(const Key& key, Subject& subject, bool is_catching_up) {
 
 void Alerts::follow_calm(Subject& subject, bool is_catching_up) {
     subject.calm_since = std::min(subject.calm_since, now_);
+    // The alert is over like any other, so a new outage must last before it pages. In its first
+    // minute, a daemon may not have found the old outage again.
+    if (subject.is_resumed && !is_catching_up &&
+        has_come(std::max(subject.calm_since + kCalmTime, started_at_ + kDownTime)))
+        subject.is_resumed = false;
     if (!subject.is_firing) return;
     const Duration calm = subject.has_relapsed ? kRelapseTime : kCalmTime;
     if (!is_catching_up && !has_come(subject.calm_since + calm)) return;

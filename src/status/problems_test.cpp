@@ -637,6 +637,38 @@ TEST_F(IncidentsTest, short_outages_do_not_add_up_across_a_long_stall_of_the_dae
     EXPECT_EQ(pages, Texts{"+service_down:db"});
 }
 
+TEST_F(IncidentsTest, an_alert_that_ended_while_catching_up_waits_again_after_ten_calm_seconds) {
+    const auto relapse_after = [&](int seconds) {
+        repair(2, "db");
+        is_catching_up = true;
+        pass(5);
+        is_catching_up = false;
+        pass(seconds - 5);
+        pages.clear();
+        host(2).instances.clear();
+        add(2, "db", NoteKind::crashed, now_ms);
+        pass(1);
+    };
+    add(2, "db", NoteKind::crashed, now_ms);
+    pass(61);
+    relapse_after(9);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+    relapse_after(11);
+    pass(59);
+    EXPECT_EQ(pages, Texts{});
+    pass(1);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
+TEST_F(IncidentsTest, a_restarted_daemon_has_a_minute_to_find_that_an_alert_still_holds) {
+    add(2, "db");
+    alerts.start(now(), {{control::AlertKind::service_down, "db", 5, true}});
+    pass(50);
+    kill(2);
+    pass(1);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
 TEST_F(IncidentsTest, after_a_restart_of_the_daemon_the_alerts_go_on_at_once) {
     add(2, "db", Status::starting);
     kill(4);
