@@ -42,6 +42,7 @@ class Manners:
     reforwards: bool = False          # what came from a remote goes to remotes, ids are forgotten
     rounds: int = 1                   # digests sent per round: 2 is the original after an amnesia
     forgets_every: float = 0          # seconds between sudden losses of all members; 0: never
+    greets_all: bool = False          # in each round, so that nobody is silent by chance
     clock_skew: int = 0               # seconds that our heartbeats are ahead
     heartbeats_backwards: bool = False  # members are listed with ever older heartbeats
     pads_more: bool = False           # forwards with the padding that came, and more of it
@@ -159,7 +160,10 @@ class Peer(Station):
         reachable = [member.address for member in remotes if member.state == "reachable"]
         lost = [member.address for member in remotes if member.state == "unreachable"]
         for _ in range(self.manners.rounds):
-            if reachable or self.seeds:
+            if self.manners.greets_all and reachable:
+                for to in set(reachable):
+                    self.greet(to)
+            elif reachable or self.seeds:
                 self.greet(random.choice(reachable or self.seeds))
             if lost:
                 self.greet(random.choice(lost))

@@ -75,7 +75,7 @@ class Target:
                           drop_unreachable_after=5, drop_stale_subscriptions_after=3,
                           redelivery_retry_every=1)
         cls.stand_in = Peer("stand-in", Address("127.0.0.1", 0), KEY, SECRET,
-                            times=cls.times).start()
+                            times=cls.times, manners=Manners(greets_all=True)).start()
         cls.daemon = cls.gossip_at = cls.stand_in.address
 
     @classmethod
