@@ -28,7 +28,8 @@ sql::Snapshot rows_of(int members, int keys) {
         sql::MemberRow member;
         member.id = fmt::format("{:016x}", number);
         member.name = fmt::format("web-{}", number);
-        member.status = number % 50 == 0 ? "dead" : "alive";
+        member.status =
+            number % 50 == 0 ? control::MemberStatus::dead : control::MemberStatus::alive;
         member.address = "10.0.0.1:9471";
         member.path = "both";
         rows.labels.push_back({member.id, "dc", fmt::format("dc{}", number % 4)});
