@@ -86,9 +86,9 @@ def last_gone(cluster: Cluster, listings: list[Listing], instance: str, since: i
 # -- Deaths ---------------------------------------------------------------------------------------
 
 def program_of(service_run: Any) -> int:
-    """The process that `grapevine service run` runs."""
+    """The process that `grapevine service run` runs. Its second child is the guard."""
     task = pathlib.Path(f"/proc/{service_run.pid}/task/{service_run.pid}/children")
-    return int(task.read_text())
+    return int(task.read_text().split()[0])
 
 
 def measure_killed(cluster: Cluster, samples: int) -> Iterator[Row]:
