@@ -140,11 +140,15 @@ def measure_checked(cluster: Cluster, samples: int, service: str, what: str, num
                     goal: float) -> Iterator[Row]:
     """All applications get the signal within some seconds, each at a time of its own."""
     took: list[float] = []
+    # Without a healthy instance, those that hang would stay listed as a last resort.
+    cluster.hosts[0].register(service, "healthy")
+    healthy = f"{cluster.hosts[0].name}/healthy"
     with cluster.listings(service) as listings:
         while len(took) < samples:
             instance = f"{service}-{len(took)}"
             running = start_applications(cluster, service, instance)
-            wait_for_lists(cluster, listings, {f"{name}/{instance}" for name in running})
+            wait_for_lists(cluster, listings,
+                           {healthy, *(f"{name}/{instance}" for name in running)})
             begun = {}
             for name, application in running.items():
                 pause(cluster, 2 * CHECK_INTERVAL_SECONDS / len(running))
