@@ -51,7 +51,8 @@ class Api(http.server.BaseHTTPRequestHandler):
         self.send_response(200)
         self.end_headers()
         if "/events" not in self.path:
-            self.wfile.write(json.dumps(answer(self.path.rpartition("/")[2])).encode())
+            name = self.path.partition("?")[0].rpartition("/")[2]
+            self.wfile.write(json.dumps(answer(name)).encode())
             return
         item = ""
         while True:
