@@ -255,6 +255,7 @@ Taken take_by_pump(const Flood& flood) {
     sinks.persist = persist;
     sinks.persist_map = persist;
     sinks.news = [](const std::vector<control::LogItem>&) {};
+    sinks.retain = [](client::EventLog::Limits) {};
     const Endpoint any = Endpoint::v4(127, 0, 0, 1, 0);
     auto opened =
         daemon::Pump::open(loop, resolver, any, settings_of(0, any, {}), start_of(0), sinks, {});
