@@ -22,7 +22,7 @@ from crashes import crash, line_of, summary, watch
 from harness import BINARY, Agent, Failed, agents, all_see, check, cluster, tell, wait_until
 from state_files import disk_bytes
 
-CELLS_MAX = 2_000_000
+CELLS_MAX = 1_800_000
 BYTES_MAX = 1 << 30
 # What docs/benchmarks.md states for a key of 11 and a value of 500 bytes.
 MEMORY_PER_ENTRY = 800
