@@ -1,4 +1,4 @@
-# A tag such as v0.5.0 makes a release with the packages and their checksums.
+# A tag such as v0.6.0 makes a release with the packages and their checksums.
 name: release
 
 on:
