@@ -250,27 +250,44 @@ inline constexpr std::size_t kReachMatrixMax = 1000;
 inline constexpr std::size_t kReachWaitingMax = 8;
 /// Members examined for one such question.
 inline constexpr std::size_t kReachFreshMax = kReachMatrixMax;
-/// Questions of ours that are open at the same time. If full, the newest is refused.
+/// Questions of ours that can be open at the same time, however many members they ask.
+/// At the limit: a further one must fit kGathersMax.
+inline constexpr std::size_t kGathersOfAnySizeMax = 32;
+/// Open questions of ours, where each counts once for every part of an answer that it waits for:
+/// one second of 1,000 small queries a second. The pace can request them all in 0.64 s, so an asker
+/// that wants too much is refused before healthy members seem silent.
 /// At the limit: refused.
-inline constexpr std::size_t kGathersMax = 32;
+inline constexpr std::size_t kGathersMax = 1024;
 /// Parts of answers that are requested in one burst: 16 kB of answers in 10 ms, 1.6 MB/s. This is
 /// an eighth of the receive buffer of 212 kB, so that they never displace a probe.
 /// At the limit: the others wait.
 inline constexpr std::size_t kGatherBurst = 16;
+/// Members that small questions ask at once, without waiting for a burst. With one burst, their
+/// answers fit the some 90 datagrams of full size that a receive buffer of 212 kB holds.
+/// At the limit: the others wait for a burst.
+inline constexpr std::size_t kUnpacedBurst = 64;
+/// The same for each second: 1,000 queries to two members, and a fifth more to catch up.
+/// At the limit: the others wait for a burst.
+inline constexpr std::size_t kUnpacedPerSecond = 2400;
 /// Bytes of the received answers to all open questions: 20,000 members with 1.6 kB each. An answer
 /// that does not fit is dropped, and its member is listed as silent.
 /// At the limit: further answers are dropped, and their members listed as silent.
 inline constexpr std::size_t kGatherBytesMax = 32 * 1024 * 1024;
+/// Questions of others that we remember, some 200 bytes each: more than one asker can send in the
+/// longest pause between two repetitions (4,000 a second for 3 s).
+/// At the limit: the oldest is forgotten; if it is repeated, it counts as new.
+inline constexpr std::size_t kHeldQuestionsMax = 16'384;
 /// Bytes of our answers to the questions of others that we remember.
 /// At the limit: the oldest is forgotten.
 inline constexpr std::size_t kAnswersHeldBytesMax = 4 * 1024 * 1024;
-/// Parts of answers that one member may request from us at once: the largest answer twice; and per
-/// second: the largest answer once. A question costs one part, even if it is not answered.
+/// Parts of answers that one member may request from us at once: enough for all its open questions.
+/// A question costs one part, even if it is not answered.
 /// At the limit: it asks again.
-inline constexpr std::size_t kAnswerPartsBurst = 2 * kAnswerPartsMax;
-/// Parts that one asker gets per second after the first ones.
+inline constexpr std::size_t kAnswerPartsBurst = 2 * kGathersMax;
+/// Parts that one asker gets per second after the first ones. This only stops a faulty member: one
+/// that keeps its pace sends at most 4,000 questions a second, and each costs two parts.
 /// At the limit: it asks again.
-inline constexpr std::size_t kAnswerPartsPerSecond = kAnswerPartsMax;
+inline constexpr std::size_t kAnswerPartsPerSecond = 8000;
 /// Members that have used part of their allowance. If full, questions of others are refused.
 /// At the limit: others ask again.
 inline constexpr std::size_t kAskersMax = 1024;

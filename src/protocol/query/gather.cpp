@@ -20,6 +20,11 @@ constexpr Duration kPartCost =
     std::chrono::duration_cast<Duration>(std::chrono::seconds(1)) / kAnswerPartsPerSecond;
 constexpr Duration kAllowance = kPartCost * kAnswerPartsBurst;
 
+constexpr auto kQuestionsPerSecondMax =
+    kUnpacedPerSecond + (kGatherBurst * std::size_t{std::chrono::seconds(1) / Gather::kPace});
+static_assert(kAnswerPartsPerSecond >= 2 * kQuestionsPerSecondMax,
+              "the allowance must not slow an asker that keeps its pace");
+
 std::size_t part_count_of(std::size_t bytes) {
     return bytes == 0 ? 1 : (bytes + kAnswerPartBytes - 1) / kAnswerPartBytes;
 }
@@ -31,18 +36,13 @@ bool is_sound(const wire::AnswerPart& part) {
     return part.body.size() <= kAnswerPartBytes && (part.count == 1 || !part.body.empty());
 }
 
-Outcome<void> check_question(std::size_t open, std::size_t targets, std::size_t body_bytes) {
+Outcome<void> check_question(std::size_t targets, std::size_t body_bytes) {
     if (body_bytes > kQuestionBytesMax) {
         return refuse_size("the question", body_bytes, kQuestionBytesMax, "question");
     }
     if (targets > kMembersMax) {
         return refuse(Refusal::Code::over_limit, fmt::format("{} members are to be asked", targets),
                       fmt::format("at most {} are possible", kMembersMax), "targets");
-    }
-    if (open >= kGathersMax) {
-        return refuse(Refusal::Code::over_limit,
-                      fmt::format("{} questions to members are open", open),
-                      "wait until one of them has ended", "");
     }
     return {};
 }
@@ -56,7 +56,12 @@ Gather::Gather(MemberId self, std::uint64_t seed) : self_(self), random_(seed) {
 Outcome<std::uint64_t> Gather::ask(Instant now, const std::vector<MemberId>& targets,
                                    QuestionKind kind, Bytes body, Instant deadline,
                                    Telling telling) {
-    GV_TRY_VOID(check_question(open_.size(), targets.size(), body.size()));
+    GV_TRY_VOID(check_question(targets.size(), body.size()));
+    if (!has_room_for(targets.size())) {
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} questions to members are open", open_.size()),
+                      "wait until one of them has ended", "");
+    }
     std::uint64_t number = random_.next();
     while (number == 0 || open_.contains(number)) number = random_.next();
     Open& question = open_[number];
@@ -76,7 +81,32 @@ Outcome<std::uint64_t> Gather::ask(Instant now, const std::vector<MemberId>& tar
         outbox_.push(Asked{self_, number, question.kind, question.body});
     }
     if (!finish_if_done(open_.find(number))) advance(now);
+    if (targets.size() <= kGatherBurst) put_unpaced(now, number);
     return number;
+}
+
+bool Gather::has_room_for(std::size_t target_count) const {
+    if (open_.size() < kGathersOfAnySizeMax) return true;
+    std::size_t awaited = target_count;
+    for (const auto& [number, question] : open_) {
+        for (const auto& [member, target] : question.waiting) {
+            awaited += target.parts.empty() ? 1 : target.parts.size() - target.parts_here;
+            if (awaited > kGathersMax) return false;
+        }
+    }
+    return true;
+}
+
+/// Asks those targets of a new question that would otherwise wait for a burst.
+void Gather::put_unpaced(Instant now, std::uint64_t number) {
+    const auto question = open_.find(number);
+    if (question == open_.end()) return;
+    for (const auto& [member, target] : question->second.waiting) {
+        if (member == self_ || target.attempts > 0) continue;
+        // `limit_neighbours` is called later, so each target may be a neighbour.
+        if (unpaced_.take(now) && neighbours_.admit(now, member))
+            put(now, number, question->second, member, 1);
+    }
 }
 
 void Gather::limit_neighbours(std::uint64_t number, const std::vector<MemberId>& neighbours,
@@ -363,7 +393,7 @@ void Gather::remember(Instant now, std::pair<const HeldKey, Held>& held) {
 }
 
 void Gather::make_room() {
-    while (held_.size() > kQuestionsHeldMax || held_bytes_ > kAnswersHeldBytesMax) {
+    while (held_.size() > kHeldQuestionsMax || held_bytes_ > kAnswersHeldBytesMax) {
         forget_held(held_.find(held_order_.begin()->second));
         ++counters_.displaced;
     }
@@ -407,7 +437,7 @@ void Gather::check_invariants() const {
     assert(bytes == gathered_bytes_);
     assert(due == due_.size());
     assert(open_.size() <= kGathersMax);
-    assert(held_.size() == held_order_.size() && held_.size() <= kQuestionsHeldMax);
+    assert(held_.size() == held_order_.size() && held_.size() <= kHeldQuestionsMax);
     assert(held_bytes_ <= kAnswersHeldBytesMax);
     assert(spent_until_.size() <= kAskersMax);
 }

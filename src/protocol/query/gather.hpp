@@ -17,6 +17,7 @@
 #include "base/outbox.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "base/token_bucket.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/query/kinds.hpp"
 #include "protocol/query/neighbour_table.hpp"
@@ -44,7 +45,9 @@ namespace grapevine::protocol {
 ///
 /// *Pace.* The asker determines the rate: it asks for at most kGatherBurst parts per kPace,
 /// over all questions, first and repeated ones. So 10,000 members are asked in six seconds, and
-/// at most 1.6 MB/s arrive, however long the answers are.
+/// at most 1.6 MB/s arrive, however long the answers are. A *small* question, which fits one
+/// burst, requests its first parts at once, within kUnpacedBurst and kUnpacedPerSecond. So it
+/// takes one round trip, also while a question to all members is being sent.
 ///
 /// *Once.* The number is random, so that an asker that was restarted does not get the answer to
 /// an earlier question. The other side keeps the number and its answer until it gets no
@@ -57,7 +60,7 @@ namespace grapevine::protocol {
 ///
 /// *What can a liar do?* An answer counts only from the member that was asked, and only once. A
 /// flood of questions costs the sender its own allowance of kAnswerPartsPerSecond, and us one
-/// table entry (kQuestionsHeldMax, the oldest makes room). Answers above kGatherBytesMax are
+/// table entry (kHeldQuestionsMax, the oldest makes room). Answers above kGatherBytesMax are
 /// dropped, and their sender is reported as silent.
 ///
 /// *When are answers reported?* All at the end, or each when it arrives; then it is not kept.
@@ -138,7 +141,7 @@ public:
 
     /// Asks each of `targets` (a member listed twice is asked once; this member can be listed).
     /// Ends with `Gathered`, which has the returned number, at `deadline` at the latest. Refused,
-    /// without a change: kGathersMax open questions, more than kMembersMax targets, a body above
+    /// without a change: no room in kGathersMax, more than kMembersMax targets, a body above
     /// kQuestionBytesMax.
     Outcome<std::uint64_t> ask(Instant now, const std::vector<MemberId>& targets, QuestionKind kind,
                                Bytes body, Instant deadline, Telling telling = Telling::at_the_end);
@@ -210,6 +213,8 @@ private:
     };
     using HeldKey = std::pair<MemberId, std::uint64_t>;
 
+    [[nodiscard]] bool has_room_for(std::size_t target_count) const;
+    void put_unpaced(Instant now, std::uint64_t number);
     std::size_t put(Instant now, std::uint64_t number, Open& question, MemberId member,
                     std::size_t room);
     static std::uint64_t pick_parts(Target& target, std::size_t room);
@@ -234,7 +239,8 @@ private:
 
     Questions open_;
     std::set<std::tuple<Instant, std::uint64_t, MemberId>> due_;
-    Instant burst_at_{};  ///< No question is sent before this time.
+    Instant burst_at_{};  ///< No burst is sent before this time.
+    TokenBucket unpaced_{kUnpacedPerSecond, kUnpacedBurst};
     NeighbourTable neighbours_;
     std::size_t gathered_bytes_ = 0;
 

@@ -82,15 +82,17 @@ TEST(Gather, an_answer_is_forgotten_after_its_life) {
 
 TEST(Gather, as_many_questions_are_remembered_as_the_limit_says) {
     Gather gather(kSelf, 1);
-    for (std::uint64_t asker = 2; asker < kQuestionsHeldMax + 3; ++asker) {
-        gather.handle(Instant{}, MemberId(asker), wire::Question{asker, 2, 1, {}});
+    Instant now{};
+    for (std::uint64_t asker = 2; asker < kHeldQuestionsMax + 3; ++asker) {
+        now += 1ms;  // Only kAskersMax members can ask at the same moment.
+        gather.handle(now, MemberId(asker), wire::Question{asker, 2, 1, {}});
         gather.check_invariants();
     }
     EXPECT_EQ(gather.counters().displaced, 1U);
     drain(gather);
-    gather.answer(Instant{}, MemberId(2), 2, {1});
+    gather.answer(now, MemberId(2), 2, {1});
     EXPECT_TRUE(drain(gather).empty()) << "the oldest was forgotten";
-    gather.answer(Instant{}, MemberId(3), 3, {1});
+    gather.answer(now, MemberId(3), 3, {1});
     EXPECT_EQ(drain(gather).size(), 1U);
 }
 
@@ -122,9 +124,9 @@ TEST(Gather, one_asker_draws_no_more_than_its_allowance) {
     };
     EXPECT_EQ(drawn(Instant{}), kAnswerPartsBurst / 2);  // A question costs as much as a part.
     EXPECT_GT(gather.counters().refused_rate, 0U);
-    EXPECT_EQ(drawn(Instant{} + 1s), kAnswerPartsPerSecond / 2);
+    EXPECT_EQ(drawn(Instant{} + 100ms), kAnswerPartsPerSecond / 10 / 2);
     // Others are served meanwhile.
-    gather.handle(Instant{} + 1s, MemberId(3), wire::Question{9, 2, 1, {}});
+    gather.handle(Instant{} + 100ms, MemberId(3), wire::Question{9, 2, 1, {}});
     EXPECT_EQ(only<Gather::Asked>(drain(gather)).size(), 1U);
 }
 

@@ -261,6 +261,79 @@ TEST(Gather, as_many_questions_are_open_as_the_limit_says) {
     gather.check_invariants();
 }
 
+Outcome<std::uint64_t> query(Gather& gather, Instant now, const std::vector<MemberId>& targets) {
+    return gather.ask(now, targets, QuestionKind::query, {}, now + 2s);
+}
+
+TEST(Gather, fewer_questions_are_open_if_they_ask_many_members) {
+    Gather gather(kSelf, 1);
+    for (std::size_t count = 0; count < kGathersOfAnySizeMax; ++count)
+        ASSERT_TRUE(query(gather, Instant{}, members(2, 100)));
+    EXPECT_FALSE(query(gather, Instant{}, members(2, 100)));
+}
+
+TEST(Gather, a_thousand_questions_a_second_are_each_answered_once) {
+    for (const double loss : {0.0, 0.02}) {
+        Net net(2);
+        net.faults.delay_min = net.faults.delay_max = 40ms;
+        net.faults.loss = loss;
+        constexpr std::size_t kCount = 3000;
+        for (std::size_t count = 0; count < kCount; ++count) {
+            ASSERT_TRUE(query(net.at(kSelf), net.now(), {MemberId(2)}));
+            net.run_for(1ms);
+        }
+        net.run_for(2s);
+        EXPECT_EQ(net.at(kSelf).counters().answered, kCount);
+        EXPECT_EQ(net.asked_count, kCount);
+        EXPECT_EQ(net.at(2).counters().refused_rate, 0U);
+    }
+}
+
+TEST(Gather, an_asker_that_wants_too_many_bytes_is_refused_and_calls_nobody_silent) {
+    Net net(2);
+    net.answer_bytes = 30'000;
+    std::size_t accepted = 0;
+    for (int count = 0; count < 1000; ++count) {
+        if (query(net.at(kSelf), net.now(), {MemberId(2)})) ++accepted;
+        net.run_for(2ms);
+    }
+    net.run_for(2s);
+    EXPECT_GT(accepted, 100U);  // The pace allows 55 such answers a second.
+    EXPECT_EQ(net.at(kSelf).counters().answered, accepted);
+}
+
+TEST(Gather, only_a_small_question_passes_a_question_to_all) {
+    Gather gather(kSelf, 1);
+    ASSERT_TRUE(query(gather, Instant{}, members(2, 5000)));
+    drain(gather);
+    ASSERT_TRUE(query(gather, Instant{}, members(2, kGatherBurst + 1)));
+    EXPECT_EQ(drain(gather).size(), kGatherBurst);
+    ASSERT_TRUE(query(gather, Instant{}, members(2, kGatherBurst + 2)));
+    EXPECT_TRUE(drain(gather).empty());
+}
+
+TEST(Gather, small_questions_above_their_limit_wait_for_a_burst) {
+    Gather gather(kSelf, 1);
+    const auto sent_of_many = [&](Instant now) {
+        for (std::size_t count = 0; count < kUnpacedBurst + 2; ++count)
+            EXPECT_TRUE(query(gather, now, {MemberId(2)}));
+        return drain(gather).size();
+    };
+    EXPECT_EQ(sent_of_many(Instant{}), 1 + kUnpacedBurst);  // The first one is a burst.
+    EXPECT_EQ(sent_of_many(Instant{} + 4ms), 4 * kUnpacedPerSecond / 1000);
+    gather.advance(Instant{} + Gather::kPace);
+    EXPECT_EQ(drain(gather).size(), kGatherBurst);
+}
+
+TEST(Gather, small_questions_wait_for_room_among_the_neighbours) {
+    constexpr std::size_t kRoom = 5;
+    Gather gather(kSelf, 1);
+    for (const MemberId member : members(2, kRoom + 3))
+        gather.limit_neighbours(query(gather, Instant{}, {member}).value(), {member}, kRoom);
+    gather.advance(Instant{} + Gather::kPace);
+    EXPECT_EQ(drain(gather).size(), 1 + kRoom);  // The first burst leaves before the limit is set.
+}
+
 TEST(Gather, a_question_is_as_long_as_the_limit_says) {
     Gather gather(kSelf, 1);
     EXPECT_TRUE(gather.ask(Instant{}, {MemberId(2)}, QuestionKind::trace, Bytes(kQuestionBytesMax),

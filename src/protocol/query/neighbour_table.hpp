@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <deque>
+#include <limits>
 #include <set>
 #include <utility>
 
@@ -21,7 +22,7 @@ class NeighbourTable {
 public:
     static constexpr Duration kEntryLife = std::chrono::seconds(5);
 
-    /// The entries that we may use.
+    /// The entries that we may use. Without this call there is no limit.
     void set_room(std::size_t room) { room_ = std::max<std::size_t>(room, 1); }
     /// False if the member needs an entry, and there is no room.
     [[nodiscard]] bool admit(Instant now, MemberId member) {
@@ -37,7 +38,7 @@ public:
     [[nodiscard]] Instant free_at() const { return order_.back().first + kEntryLife; }
 
 private:
-    std::size_t room_ = 1;
+    std::size_t room_ = std::numeric_limits<std::size_t>::max();
     std::set<MemberId> members_;
     std::deque<std::pair<Instant, MemberId>> order_;
 };
