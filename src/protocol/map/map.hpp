@@ -25,6 +25,7 @@
 #include "protocol/map/clock.hpp"
 #include "protocol/map/dormant.hpp"
 #include "protocol/map/floor.hpp"
+#include "protocol/map/large_backlog.hpp"
 #include "protocol/map/repair_watch.hpp"
 #include "protocol/map/reported_cells.hpp"
 #include "protocol/map/room.hpp"
@@ -74,9 +75,9 @@ Outcome<void> check_elements(const std::vector<std::string>& elements);
 ///    in the last kSettle is left out, because it is still on its way, except after a restart
 ///    (`introduce`). A member that is far ahead waits for the other to catch up
 ///    (RangeExchange::Scope::needs), and compares all only if the other makes no progress.
-/// 3. *Copy.* A member that lacks more than kCopyCellsMin cells gets the newest part of the map
-///    as a stream, or all of it if it has little (`WantCopy`): the driver transfers it from
-///    `copy_page` of one member to `take_copy` of the other.
+/// 3. *Copy.* A member that lacks more than kCopyCellsMin cells or kCopyBytesMin bytes gets the
+///    newest part of the map as a stream, or all of it if it has little (`WantCopy`): the driver
+///    transfers it from `copy_page` of one member to `take_copy` of the other.
 ///
 /// Each key consists of cells that can be merged (cell.hpp), and two copies are always merged,
 /// however long they were apart. A deletion stays in the map until the floor rises above it
@@ -182,6 +183,9 @@ public:
     static constexpr std::size_t kStepCells = 32;
     /// A member that lacks more cells than this asks for a copy.
     static constexpr std::size_t kCopyCellsMin = 512;
+    /// So does a member that lacks more bytes than this: 1.3 s of fetches. A copy is five times as
+    /// fast, but subscribers must read the map again after it.
+    static constexpr std::size_t kCopyBytesMin = std::size_t{2} << 20U;
 
     /// A wipe reaches the entries of services this long after its date. Their hosts date them again
     /// in that time, so that no list is empty meanwhile. Above twice Clocks::kToleranceMs.
@@ -430,6 +434,7 @@ private:
     void note_left_out(std::uint64_t count);
     [[nodiscard]] wire::StatePosition start_of_newest(std::uint64_t bytes_max) const;
     bool want_newest(MemberId from, std::uint64_t lacking);
+    void copy_backlog_if_cheaper(MemberId from);
     [[nodiscard]] bool may_copy() const;
     void want_copy(MemberId from, const wire::StatePosition& start, std::uint64_t lacking);
     void push(MemberId to, const std::vector<CellMap::Handle>& handles);
@@ -491,6 +496,7 @@ private:
     Instant copy_allowed_at_{};    ///< No new copy before this, after one failed or was useless.
     std::size_t fetching_ = 0;
     MemberId more_large_at_ = kNobody;  ///< It has offered as many cells as we fetch at once.
+    LargeBacklog backlog_;
     CellMap::End expired_up_to_{};
     std::optional<CellMap::Handle> sweep_at_;  ///< The next cell that a wipe looks at.
     std::size_t swept_count_ = 0;

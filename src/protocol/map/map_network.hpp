@@ -65,6 +65,7 @@ public:
     Random& random() { return random_; }
     void set_loss(double loss) { loss_ = loss; }
     void lose_spreads(bool is_lost) { are_spreads_lost_ = is_lost; }
+    void block_copies() { are_copies_blocked_ = true; }
     /// Advances the time without messages, to simulate long absences at low cost.
     void sleep(Duration duration) { now_ += duration; }
     std::uint64_t copies() const { return copies_; }
@@ -294,7 +295,7 @@ private:
     void copy(std::size_t by, std::size_t from) {
         if (!members_[by].is_up) return;
         std::optional<wire::StatePosition> next = map(by).copy_start();
-        while (next && reaches(from, by)) {
+        while (next && reaches(from, by) && !are_copies_blocked_) {
             const auto page = map(from).copy_page(*next, 4096);
             members_[from].sent_bytes += page.body.size();
             const bool is_right = map(by).take_copy(moment(by), page.body);
@@ -323,6 +324,7 @@ private:
     std::vector<std::pair<std::size_t, std::size_t>> wanted_;
     std::uint64_t copies_ = 0;
     bool are_spreads_lost_ = false;
+    bool are_copies_blocked_ = false;
 };
 
 }  // namespace grapevine::protocol

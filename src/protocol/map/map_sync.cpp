@@ -118,6 +118,7 @@ void SharedMap::begin_if_due(MemberId peer) {
 
 void SharedMap::begin(MemberId peer) {
     ++counters_.exchanges;
+    backlog_.forget_cells();
     const Duration batch_wait =
         has_caught_up() ? ServiceBatch::kPausesMax * batch_pause() : Duration();
     const std::uint64_t settle_ms =
@@ -144,6 +145,7 @@ void SharedMap::step() {
         if (!exchange_->first_need) exchange_->first_need = first_id_of(want);
         outbox_.push(Send{peer, std::move(want)});
     }
+    backlog_.set_found(exchange_->ranges.need_count());
     std::vector<CellMap::Handle> lacking;
     for (const RangeTree::Item& item : exchange_->ranges.take_haves()) {
         if (exchange_->unasked == kUnaskedCellsMax) break;
@@ -320,6 +322,8 @@ void SharedMap::handle(Moment moment, MemberId from, const wire::StateCells& cel
             repairs_.arrived();
         (void)take(bytes, Source::told);
     }
+    backlog_.note_reply(cells);
+    if (fetching_ == 0) backlog_.forget_sizes();
     for (const wire::StatePosition& place : cells.large) {
         if (fetching_ == kStateFetchesMax) break;
         ++fetching_;
@@ -343,14 +347,18 @@ void SharedMap::fetched(Moment moment, std::optional<ByteView> answer) {
     observe(moment);
     assert(fetching_ > 0);
     --fetching_;
-    const MemberId peer = fetching_ == 0 ? std::exchange(more_large_at_, kNobody) : kNobody;
+    const MemberId peer = more_large_at_;
+    if (fetching_ == 0) more_large_at_ = kNobody;
     // Empty: the cell has changed there since. The next comparison finds the new one.
     if (!answer || answer->empty()) return;
     repairs_.arrived();
     const std::uint64_t taken = counters_.taken;
     (void)take(*answer, Source::told);
+    if (counters_.taken == taken || !agreed_.contains(peer)) return settle();
+    backlog_.note_fetched(answer->size());
+    copy_backlog_if_cheaper(peer);
     // A comparison brings only a few large cells. One for each ping would take minutes.
-    if (counters_.taken > taken && agreed_.contains(peer)) {
+    if (fetching_ == 0) {
         next_exchange_ = moment_.now;
         begin_if_due(peer);
     }
@@ -416,11 +424,23 @@ bool SharedMap::want_newest(MemberId from, std::uint64_t lacking) {
     return true;
 }
 
+/// Asks for a copy if we lack many bytes, and if it repeats at most as many that we hold.
+void SharedMap::copy_backlog_if_cheaper(MemberId from) {
+    if (backlog_.bytes() <= kCopyBytesMin || is_reloading()) return;
+    const wire::StatePosition start = backlog_.oldest();
+    // `want_newest` guesses its start. A copy that began too late is no reason to delay this one.
+    if (!may_copy() && start >= copy_start_) return;
+    if (start < start_of_newest(backlog_.bytes())) return;
+    want_copy(from, start, backlog_.count());
+    if (exchange_) finish_exchange(false);
+}
+
 void SharedMap::want_copy(MemberId from, const wire::StatePosition& start, std::uint64_t lacking) {
     ++counters_.copies;
     copying_from_ = from;
     copy_start_ = start;
     copy_goal_ = counters_.taken + lacking / 2;
+    backlog_.forget_cells();
     outbox_.push(WantCopy{from});
 }
 

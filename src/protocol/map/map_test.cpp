@@ -255,6 +255,92 @@ TEST(SharedMap, a_member_that_was_away_copies_only_the_newest_cells) {
     }
 }
 
+constexpr std::size_t kLargeBytes = 30'000;
+
+void put_many(MapNetwork& net, const std::string& prefix, std::size_t count, std::size_t bytes) {
+    for (std::size_t i = 0; i < count; ++i)
+        net.put(0, prefix + std::to_string(i), std::string(bytes, 'v'));
+    net.run(seconds(2));
+}
+
+/// Member 0 writes `missed` large values that member 1 does not get, and then `later` that it gets.
+void miss_large_values(MapNetwork& net, std::size_t missed, std::size_t later = 0) {
+    net.stop(1);
+    put_many(net, "large", missed, kLargeBytes);
+    net.start(1);
+    net.at(0).sent_bytes = 0;
+    put_many(net, "later", later, kLargeBytes);
+}
+
+TEST(SharedMap, missed_bytes_decide_between_fetches_and_a_copy) {
+    // One value is fetched before the size of the others can be estimated.
+    constexpr std::size_t kMost = (SharedMap::kCopyBytesMin / kLargeBytes) + 1;
+    for (const std::size_t missed : {kMost, kMost + 1}) {
+        MapNetwork net(2, 10);
+        miss_large_values(net, missed);
+        ASSERT_TRUE(net.converge(seconds(10)));
+        EXPECT_EQ(net.copies(), missed - kMost);
+    }
+}
+
+TEST(SharedMap, a_copy_of_overwritten_large_values_leaves_out_the_older_ones) {
+    MapNetwork net(2, 10);
+    put_many(net, "large", 300, kLargeBytes);
+    miss_large_values(net, 200);
+    ASSERT_TRUE(net.converge(seconds(10)));
+    EXPECT_EQ(net.copies(), 1U);
+    EXPECT_LE(net.map(1).counters().fetched, 4 * kStateFetchesMax);
+    EXPECT_LE(net.at(0).sent_bytes, 205 * kLargeBytes);
+}
+
+TEST(SharedMap, large_values_are_copied_also_if_a_newer_one_has_arrived) {
+    MapNetwork net(2, 10);
+    miss_large_values(net, SharedMap::kCopyCellsMin + 10, 1);
+    ASSERT_TRUE(net.converge(seconds(10)));
+    EXPECT_LE(net.map(1).counters().fetched, 4 * kStateFetchesMax);
+}
+
+TEST(SharedMap, large_values_are_fetched_if_a_copy_would_repeat_more_than_it_brings) {
+    MapNetwork net(2, 10);
+    miss_large_values(net, 100, 101);
+    ASSERT_TRUE(net.converge(seconds(10)));
+    EXPECT_EQ(net.copies(), 0U);
+}
+
+TEST(SharedMap, a_few_large_values_among_many_small_ones_cause_no_copy) {
+    MapNetwork net(2, 10);
+    net.stop(1);
+    put_many(net, "small", 400, 10);
+    miss_large_values(net, 2 * kStateFetchesMax);
+    ASSERT_TRUE(net.converge(seconds(10)));
+    EXPECT_EQ(net.copies(), 0U);
+}
+
+TEST(SharedMap, large_values_that_are_offered_after_a_copy_do_not_repeat_it) {
+    MapNetwork net(2, 10);
+    miss_large_values(net, 200);
+    ASSERT_TRUE(net.converge(seconds(10)));
+    net.lose_spreads(true);
+    const RangeTree& tree = net.map(0).cells().tree();
+    wire::StateCells offer;
+    for (std::size_t i = 0; i < kStateFetchesMax; ++i) {
+        net.put(0, std::to_string(i), std::string(2 * kLargeBytes, 'v'));
+        offer.large.push_back(tree.from_index(tree.count() - 1).next()->position());
+    }
+    net.map(1).handle(net.moment(1), MemberId(1), offer);
+    net.put(1, "own", "x");  // Makes the network send the fetches before the next comparison.
+    ASSERT_TRUE(net.converge(seconds(10)));
+    EXPECT_EQ(net.copies(), 1U);
+}
+
+TEST(SharedMap, large_values_are_fetched_after_their_copy_has_failed) {
+    MapNetwork net(2, 10);
+    net.block_copies();
+    miss_large_values(net, 200);
+    ASSERT_TRUE(net.converge(seconds(10)));
+    EXPECT_EQ(net.copies(), 1U);
+}
+
 // Member 1 refuses the cells of member 0, which are older than its wipe, so it stays behind.
 TEST(SharedMap, a_member_that_stays_behind_still_passes_on_its_older_cells) {
     MapNetwork net(2, 10);
