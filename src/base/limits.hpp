@@ -75,9 +75,6 @@ inline constexpr std::size_t kAnswerPartBytes = 1040;
 /// At the limit: cannot be more.
 inline constexpr std::size_t kAnswerPartsMax = 64;
 inline constexpr std::size_t kAnswerBytesMax = kAnswerPartsMax * kAnswerPartBytes;
-/// Questions of others that are remembered, with their answers; the oldest is displaced.
-/// At the limit: the oldest is forgotten.
-inline constexpr std::size_t kQuestionsHeldMax = 256;
 /// Bytes of the name of a query.
 /// At the limit: refused.
 inline constexpr std::size_t kQueryNameBytesMax = 64;

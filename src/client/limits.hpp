@@ -8,10 +8,10 @@
 // can meet.
 namespace grapevine {
 
-/// Queries of others that applications here have not answered yet, per overlay; as many as the
-/// questions that are remembered. The newest is answered "busy".
+/// Queries of others that applications here have not answered yet, per overlay; as many as one
+/// member can have open.
 /// At the limit: the newest is answered `busy`.
-inline constexpr std::size_t kQueriesOpenMax = kQuestionsHeldMax;
+inline constexpr std::size_t kQueriesOpenMax = 1024;
 /// Applications that serve queries here, per overlay. If full, the newest is refused.
 /// At the limit: the newest is refused.
 inline constexpr std::size_t kQueryServersMax = 128;
