@@ -9,7 +9,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     // The page is one script, so that all its parts open while the daemon is silent.
-    chunkSizeWarningLimit: 500,
+    chunkSizeWarningLimit: 550,
   },
   server: {
     // The walk shows a program of ../examples.

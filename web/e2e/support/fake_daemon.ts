@@ -167,6 +167,7 @@ export class FakeDaemon {
       case "/v1/overlays/big/services": return { services: [] };
       case "/v1/overlays/big/services/web": return { instances: [], missing: [] };
       case "/v1/overlays/big/status/services/web": return { ...this.trouble.services?.[0], instances: [] };
+      case "/v1/overlays/big/queries": return { answers: [] };
       case "/v1/overlays/big/sql": return { columns: [], rows: this.rows, is_truncated: false, age_ms: 0 };
       case "/v1/overlays/big/rtt":
         return { from: this.members[0], to: this.members[0], estimated_us: 300, error_percent: 10, unknown: [] };

@@ -9,8 +9,10 @@ import { LongTable, type Column } from "../drawing/long_table";
 import { ZoneChoice } from "../parts/filters";
 import { HostBadge, useTroubledHosts } from "../parts/host_trouble";
 import { memberRows, type SortKey } from "../parts/member_rows";
+import { useVersions, type Versions } from "../parts/versions";
 
-function columnsOf(overlay: string, zoneLabel: string, troubled: ReadonlySet<string>): Column<KnownMember>[] {
+function columnsOf(overlay: string, zoneLabel: string, troubled: ReadonlySet<string>,
+                   versions: Versions): Column<KnownMember>[] {
   return [
     {
       key: "name", title: "Name", width: "2fr", isSortable: true,
@@ -30,8 +32,9 @@ function columnsOf(overlay: string, zoneLabel: string, troubled: ReadonlySet<str
     { key: "path", title: "Path", width: "6rem", isExtra: true, cell: (member) => member.path ?? "" },
     { key: "address", title: "Address", width: "2fr", isSortable: true, isExtra: true,
       cell: (member) => <span class="mono">{member.addresses[0] ?? ""}</span> },
-    { key: "life", title: "Incarnation", width: "9rem", isNumber: true, isSortable: true, isExtra: true,
-      cell: (member) => member.incarnation },
+    { key: "version", title: "Version", width: "6.5rem", isSortable: true, isExtra: true,
+      cell: (member) => versions.get(member.id) ?? "–" },
+    { key: "role", title: "Role", width: "1fr", isSortable: true, isExtra: true, cell: (member) => member.role ?? "–" },
     { key: "labels", title: "Labels", width: "2fr", isExtra: true,
       cell: (member) => Object.entries(member.labels).map(([key, value]) => `${key}=${value}`).join(" ") },
   ];
@@ -41,18 +44,20 @@ export default function Members({ store }: PageProperties) {
   const [text, setText] = filter("search");
   const [status, setStatus] = choiceFilter<Status | "" | "troubled">("status", ["", "troubled", ...kStatuses]);
   const [zone] = filter("zone");
-  const { sort, onSort } = sortFilter<SortKey>(["name", "status", "rtt", "since", "address", "life"]);
+  const { sort, onSort } = sortFilter<SortKey>(["name", "status", "rtt", "since", "address", "version", "role"]);
   const { zoneLabel } = store;
   const version = store.membersVersion.value;
   const { troubled, problem } = useTroubledHosts(store);
+  const { versions, note } = useVersions(store);
   const rows = useMemo(() => {
     const members = [...store.table.members.values()].filter(({ labels }) => zone === "" || labels[zoneLabel] === zone)
       .filter(({ id }) => status !== "troubled" || troubled.has(id));
-    return memberRows(members, { text, status: status === "troubled" ? "alive" : status, sort: sort.key, isDown: sort.isDown });
-  }, [version, text, status, zone, zoneLabel, troubled, sort.key, sort.isDown]);
+    return memberRows(members, { text, status: status === "troubled" ? "alive" : status, sort: sort.key, isDown: sort.isDown },
+      versions);
+  }, [version, text, status, zone, zoneLabel, troubled, versions, sort.key, sort.isDown]);
   // New columns draw all rows again: once a second, for the ages.
-  const columns = useMemo(() => columnsOf(store.name, zoneLabel, troubled),
-    [store.name, zoneLabel, troubled, store.samplesVersion.value]);
+  const columns = useMemo(() => columnsOf(store.name, zoneLabel, troubled, versions),
+    [store.name, zoneLabel, troubled, versions, store.samplesVersion.value]);
   const total = counted(store.table.members.size, "member");
   return (
     <div class="full-height">
@@ -68,6 +73,7 @@ export default function Members({ store }: PageProperties) {
         </span>
       </div>
       <p class="problem" role="alert">{problem}</p>
+      {note !== "" && <p class="quiet">{note}</p>}
       <LongTable label="Members" columns={columns} rows={rows} idOf={(member) => member.id} sort={sort}
         onSort={onSort}
         onOpen={(member) => go(overlayAddress(store.name, "members", member.id))}

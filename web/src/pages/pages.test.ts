@@ -12,6 +12,7 @@ import { memberRows } from "../parts/member_rows";
 import { withChange, withHeld } from "../parts/record_card";
 import { entryText } from "./state";
 import { eventAddress, parseEventAddress } from "../parts/trace_card";
+import { kVersionMembersMax, versionsOf, whyNoVersions } from "../parts/versions";
 
 function member(id: string, more: Partial<KnownMember> = {}): KnownMember {
   return { id, name: `name-${id}`, status: "alive", incarnation: 1, addresses: ["10.0.0.1:9471"], labels: {},
@@ -37,6 +38,23 @@ test("sorting by status shows problems first", () => {
   const members = [member("a"), member("b", { status: "dead" }), member("c", { status: "suspect" })];
   expect(memberRows(members, { ...kAll, sort: "status" }).map((each) => each.id)).toEqual(["b", "c", "a"]);
   expect(memberRows(members, { ...kAll, status: "dead" }).map((each) => each.id)).toEqual(["b"]);
+});
+
+test("members are sorted and found by version and role, and a broken answer hides no other", () => {
+  const members = [member("a", { role: "web" }), member("b", { role: "db" }), member("c")];
+  const versions = versionsOf(Object.entries({ a: '{"version":"0.10.0"}', b: '{"version":"0.9.0"}', c: "{" })
+    .map(([id, payload]) => ({ member: { id, name: id }, payload, after_us: 0 })));
+  const ids = (filter: object) => memberRows(members, { ...kAll, ...filter }, versions).map((each) => each.id);
+  expect(ids({ sort: "version" })).toEqual(["b", "a", "c"]);
+  expect(ids({ sort: "role" })).toEqual(["c", "b", "a"]);
+  expect(ids({ text: "0.9.0 db" })).toEqual(["b"]);
+  expect(versions.get("c")).toBe("unreadable");
+});
+
+test("the page asks for versions up to a limit, and not with a read-only login", () => {
+  expect(whyNoVersions({ mayQuery: true, memberCount: kVersionMembersMax })).toBe("");
+  expect(whyNoVersions({ mayQuery: true, memberCount: kVersionMembersMax + 1 })).toContain("at most 500");
+  expect(whyNoVersions({ mayQuery: false, memberCount: 1 })).toContain("read-only");
 });
 
 test("patterns are separated by spaces and commas; no pattern means all; there is a limit", () => {

@@ -2,8 +2,9 @@ import { encode } from "uqr";
 import { useState } from "preact/hooks";
 import { Dialog } from "../common/dialog";
 import { Form, TextField } from "../common/form";
-import { useAction } from "../common/requests";
+import { useAction, useLoaded } from "../common/requests";
 import { listOf } from "../common/words";
+import type { Admission } from "../daemon/openapi";
 import type { OverlayStore } from "../daemon/overlay_store";
 
 /** Light modules around the code that ISO/IEC 18004 requires. */
@@ -31,21 +32,54 @@ async function copy(text: string): Promise<void> {
   await navigator.clipboard.writeText(text);
 }
 
-/** The dialog that makes an invitation and shows it. */
-export function Invitation({ store, onClose }: { store: OverlayStore; onClose: () => void }) {
-  const [seeds, setSeeds] = useState("");
-  const [token, setToken] = useState("");
+interface InvitationProperties {
+  store: OverlayStore;
+  onClose: () => void;
+}
+
+function CopyAndClose({ text, onClose }: { text: string; onClose: () => void }) {
   const [isCopied, setCopied] = useState(false);
   const { problem, run } = useAction();
+  return (
+    <>
+      <p class="problem" role="alert">{problem}</p>
+      <div class="row end">
+        <button type="button" onClick={() => void run(() => copy(text).then(() => setCopied(true)))}>
+          {isCopied ? "Copied" : "Copy"}
+        </button>
+        <button type="button" class="primary" onClick={onClose}>Done</button>
+      </div>
+    </>
+  );
+}
+
+/** Neither the daemon nor the page has the operator's key, so only a command can sign. */
+function SignedInvitation({ store, onClose }: InvitationProperties) {
+  const command = `grapevine invite --overlay ${store.name}`;
+  return (
+    <div class="stack">
+      <p>
+        An operator must sign each invitation to this overlay. Run this command on the host and as the user
+        that ran <code>grapevine init</code>:
+      </p>
+      <pre class="command">{command}</pre>
+      <p>If you keep the operator’s key elsewhere, add <code>--operator-key FILE</code>.</p>
+      <p>Then, on the new host: <code>grapevine join INVITATION</code></p>
+      <CopyAndClose text={command} onClose={onClose} />
+    </div>
+  );
+}
+
+function KeyInvitation({ store, onClose }: InvitationProperties) {
+  const [seeds, setSeeds] = useState("");
+  const [token, setToken] = useState("");
+  const { problem, run } = useAction();
   const invite = () => run(async () => {
-    if ((await store.request<{ mode: string }>("GET", ["admission"])).mode === "enforce") {
-      throw new Error("This overlay enforces admission, so an operator must sign the invitation: run grapevine invite.");
-    }
     const body = seeds.trim() === "" ? {} : { seeds: listOf(seeds) };
     setToken((await store.request<{ token: string }>("POST", ["invite"], { body })).token);
   });
   return (
-    <Dialog title={`Invite a host to ${store.name}`} onClose={onClose}>
+    <>
       <p>
         Everybody who has the invitation can join: it contains the key of the overlay, and is valid as long as
         that key. Keep it as secret as a password.
@@ -66,14 +100,21 @@ export function Invitation({ store, onClose }: { store: OverlayStore; onClose: (
           <p>On the new host: <code>grapevine join INVITATION</code></p>
           <textarea readOnly rows={4} aria-label="Invitation" value={token}
             onFocus={(event) => event.currentTarget.select()} />
-          <div class="row end">
-            <button type="button" onClick={() => void run(() => copy(token).then(() => setCopied(true)))}>
-              {isCopied ? "Copied" : "Copy"}
-            </button>
-            <button type="button" class="primary" onClick={onClose}>Done</button>
-          </div>
+          <CopyAndClose text={token} onClose={onClose} />
         </div>
       )}
+    </>
+  );
+}
+
+/** The dialog that makes an invitation, or shows the command that does. */
+export function Invitation({ store, onClose }: InvitationProperties) {
+  const { value: admission, problem } = useLoaded((signal) => store.request<Admission>("GET", ["admission"], { signal }), [store]);
+  const Content = admission?.mode === "enforce" ? SignedInvitation : KeyInvitation;
+  return (
+    <Dialog title={`Invite a host to ${store.name}`} onClose={onClose}>
+      <p class="problem" role="alert">{problem}</p>
+      {admission !== null ? <Content store={store} onClose={onClose} /> : problem === "" && <p role="status">Loading …</p>}
     </Dialog>
   );
 }
