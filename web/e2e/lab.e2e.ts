@@ -23,6 +23,16 @@ async function lab(link: string, width = 1440, height = 1000): Promise<Page> {
   return seen.page;
 }
 
+async function unfold(page: Page, title: string): Promise<void> {
+  const fold = page.locator(".lab-fold", { has: page.getByText(title, { exact: true }) });
+  if (await fold.getAttribute("open") === null) await fold.getByText(title, { exact: true }).click();
+  await fold.locator("input, button").first().waitFor();
+}
+
+async function unfoldAll(page: Page): Promise<void> {
+  for (const title of ["Settings", "Interfere", "Share and save"]) await unfold(page, title);
+}
+
 async function setSpeed(page: Page, power: number): Promise<void> {
   await page.locator(".lab-speed input").fill(String(power));
 }
@@ -38,6 +48,7 @@ async function playToEnd(page: Page): Promise<string> {
 }
 
 async function save(page: Page, button: string): Promise<Buffer> {
+  await unfold(page, "Share and save");
   const [download]: [Download, void] = await Promise.all([
     page.waitForEvent("download"),
     page.getByRole("button", { name: button, exact: true }).first().click(),
@@ -61,6 +72,25 @@ afterEach(async () => {
   const seen = open;
   open = [];
   for (const each of seen) await closeClean(each);
+});
+
+describe("opening", () => {
+  test("the lab plays by itself with folded controls, and a new setting waits for Play", async () => {
+    const page = await lab("");
+    await expect.poll(() => frame(page)).toBeGreaterThan(3);
+    expect(await page.locator("main :is(button, input, select):visible").count()).toBeLessThanOrEqual(10);
+    await unfold(page, "Settings");
+    await page.getByLabel("Members", { exact: true }).and(page.locator("input")).fill("30");
+    await page.keyboard.press("Tab");
+    await page.waitForURL(/members=30/);
+    await page.getByText("0.00 s · paused").waitFor();
+  });
+
+  test.each([[kRumor, "no-preference"], ["", "reduce"]] as const)("the link '%s' waits, with motion set to %s", async (link, reducedMotion) => {
+    const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${link}`, { reducedMotion });
+    open.push(seen);
+    await seen.page.getByText("0.00 s · paused").waitFor();
+  });
 });
 
 describe("replay", () => {
@@ -134,6 +164,7 @@ describe("the course of a run", () => {
 describe("acting on members", () => {
   test("a line cuts, a drag clogs, buttons heal and add; all of it is in the link", async () => {
     const page = await lab(kRumor);
+    await unfold(page, "Interfere");
     /** The current position on the screen: the page may have scrolled. */
     const at = async (x: number, y: number): Promise<[number, number]> => {
       const box = (await page.locator(".lab-canvas").boundingBox())!;
@@ -174,6 +205,7 @@ describe("acting on members", () => {
 
   test("a refused action is reported, and the run continues", async () => {
     const page = await lab(kRumor);
+    await unfold(page, "Interfere");
     await page.getByLabel("Member", { exact: true }).fill("9999");
     await page.getByRole("button", { name: "Kill", exact: true }).click();
     await page.locator(".lab-transport .problem").filter({ hasText: /\w+/ }).waitFor();
@@ -278,6 +310,7 @@ async function expectFrameRate(page: Page): Promise<void> {
 test("every control is reached by the Tab key", async () => {
   const page = await lab(`${kRumor}&compare=k:4`);
   await playToEnd(page);
+  await unfoldAll(page);
   await expect.poll(() => unreached(page)).toEqual([]);
 });
 
@@ -289,6 +322,7 @@ test("at 1280x720 the picture and its main chart are seen together, and the cloc
     expect(box.y, part).toBeGreaterThan(0);
     expect(box.y + box.height, part).toBeLessThanOrEqual(720);
   }
+  await unfoldAll(page);
   const spoken = await page.locator("[aria-live], [role=status], [role=alert]").allTextContents();
   expect(spoken).toContain("ended");
   expect(spoken.filter((text) => /\d/.test(text) && /round| s\b/.test(text))).toEqual([]);
@@ -313,6 +347,7 @@ test("the other experiments run, each with its picture", async () => {
 
 test("it is used on a small and on a dark screen", async () => {
   const page = await lab(kRumor, 360, 740);
+  await unfoldAll(page);
   const width = await page.evaluate(() => document.documentElement.scrollWidth);
   expect(width).toBeLessThanOrEqual(360);
   await picture(page, "lab-small");

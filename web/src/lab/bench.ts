@@ -117,6 +117,8 @@ export class Bench {
     this.link.value = { settings, compare: null };
     this.selected.value = -1;
     this.tool.value = "select";
+    // A speed that suits a rumor is too slow for a minute of failure detection.
+    this.each((player) => player.setSpeed(1));
     this.startAgain();
   }
 

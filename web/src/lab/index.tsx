@@ -1,6 +1,7 @@
 // The lab: runs the simulator with the real protocols and shows what happens.
 import { useEffect, useMemo } from "preact/hooks";
 
+import { Fold } from "../common/fold";
 import { ActPanel } from "./act_panel";
 import { Bench } from "./bench";
 import { askCatalogue, catalogue, catalogueProblem, openLab } from "./catalogue";
@@ -9,11 +10,14 @@ import { Charts } from "./charts_view";
 import { Exports } from "./exports_view";
 import "./lab.css";
 import type { Catalogue } from "./protocol";
-import { SettingsForm } from "./settings_form";
+import { ExperimentChoice, SettingsForm } from "./settings_form";
 import { Stage } from "./stage";
 import { Notes, Summary } from "./summary";
 import { ResidueSweep } from "./sweep_view";
 import { Transport } from "./transport";
+
+/** A round of the first experiment then lasts a second, so that the eye can follow it. */
+const kOpeningSpeed = 0.2;
 
 /** Keeps the run in the address, for reload and bookmarks. */
 function followAddress(link: string): void {
@@ -26,19 +30,24 @@ function Page({ link, things }: { link: string; things: Catalogue }) {
     bench.onAddress = followAddress;
     return () => bench.dispose();
   }, [bench]);
-  useEffect(() => bench.openLink(link), [bench, link]);
+  useEffect(() => {
+    bench.openLink(link);
+    // The link of a certain run waits at its start, so that a class can predict or interfere first.
+    if (link === "" && !matchMedia("(prefers-reduced-motion: reduce)").matches) bench.first?.playWhenStarted(kOpeningSpeed);
+  }, [bench, link]);
   const hasResidue = bench.experiment.value?.settings.some((each) => each.name === "k") ?? false;
   const charts = chartNamesOf(bench.experimentName);
   return (
     <div class="lab-page">
       <section class="lab-left stack">
-        <div class="card"><SettingsForm bench={bench} only={null} /></div>
-        <ActPanel bench={bench} />
+        <ExperimentChoice bench={bench} />
+        <Fold class="card lab-fold" title="Settings"><SettingsForm bench={bench} only={null} /></Fold>
+        <Fold class="card lab-fold" title="Interfere"><ActPanel bench={bench} /></Fold>
+        <Fold class="card lab-fold" title="Share and save"><Exports bench={bench} /></Fold>
       </section>
       <section class="lab-middle stack">
         <Transport bench={bench} />
         <Stage bench={bench} />
-        <Exports bench={bench} />
       </section>
       <section class="lab-right stack" aria-label="Charts">
         <Charts bench={bench} names={charts.slice(0, 1)} />

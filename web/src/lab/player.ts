@@ -60,6 +60,7 @@ export class LabPlayer {
   private socket_: LabSocket | null = null;
   private isOpen_ = false;
   private waiting_: LabRequest[] = [];
+  private playsWhenStarted_ = false;
   private isStepping_ = false;
   private stepTimer_: ReturnType<typeof setTimeout> | undefined;
   private stepAskedAt_ = 0;
@@ -70,6 +71,7 @@ export class LabPlayer {
   constructor(private readonly open_: OpenSocket) {}
 
   start(link: string): void {
+    this.playsWhenStarted_ = false;
     this.problem.value = "";
     // The answer to an earlier start would be taken for the answer to this one.
     if (this.phase.value === "connecting") this.close();
@@ -83,6 +85,12 @@ export class LabPlayer {
     if (this.phase.value === "ended" || this.phase.value === "lost") return;
     this.phase.value = "playing";
     this.drive();
+  }
+
+  /** Applies only to the start that is under way. `play` needs the interval, which its answer has. */
+  playWhenStarted(speed: number): void {
+    this.setSpeed(speed);
+    this.playsWhenStarted_ = true;
   }
 
   /** Plays at the highest speed of the daemon, without a frame for every round. */
@@ -259,6 +267,8 @@ export class LabPlayer {
         this.store.begin(message);
         this.link.value = message.link;
         if (this.phase.value !== "playing") this.phase.value = "paused";
+        if (this.playsWhenStarted_) this.play();
+        this.playsWhenStarted_ = false;
         this.onStarted(message);
         this.redraw();
         return;

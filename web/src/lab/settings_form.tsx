@@ -82,22 +82,24 @@ function otherValue({ type, choices = [], default: usual, max = Infinity }: Sett
   return Math.min(max, doubled);
 }
 
-/**
- * `only` names the settings of a chapter; null shows all, the choice of the experiment, and the
- * comparison.
- */
+export function ExperimentChoice({ bench }: { bench: Bench }) {
+  const experiment = bench.experiment.value;
+  if (experiment === undefined) return null;
+  return (
+    <div class="card stack">
+      <Choice label="Experiment" value={experiment.name} onChoose={(name) => bench.setExperiment(name)}
+        options={bench.catalogue.experiments.map((each) => [each.name, each.title] as const)} />
+      <p class="quiet">{experiment.about}</p>
+    </div>
+  );
+}
+
+/** `only` names the settings of a chapter; null shows all, and the comparison. */
 export function SettingsForm({ bench, only }: { bench: Bench; only: readonly string[] | null }) {
   const experiment = bench.experiment.value;
   if (experiment === undefined) return null;
   return (
     <Form aria-label="Settings of the run">
-      {only === null && (
-        <>
-          <Choice label="Experiment" value={experiment.name} onChoose={(name) => bench.setExperiment(name)}
-            options={bench.catalogue.experiments.map((each) => [each.name, each.title] as const)} />
-          <p class="quiet">{experiment.about}</p>
-        </>
-      )}
       <div class="lab-fields">
         {experiment.settings.filter((each) => only === null || only.includes(each.name)).map((setting) => (
           <SettingField key={setting.name} setting={setting} value={settingOf(setting, bench.link.value.settings)}

@@ -1,8 +1,8 @@
 // A chapter: one step with its words, picture and question, and the rest folded away below it.
 
-import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
+import { Fold } from "../common/fold";
 import { go } from "../common/router";
 import { canPlay, openLab } from "../lab/catalogue";
 import { isByClock } from "../lab/charts";
@@ -86,17 +86,6 @@ function StepChart({ lesson, take }: { lesson: Lesson; take: Take }) {
   return model === undefined ? null : <Chart model={model} />;
 }
 
-/** Makes its content only while it is open, because that may start a run. */
-function Fold({ title, children }: { title: string; children: ComponentChildren }) {
-  const [isOpen, setOpen] = useState(false);
-  return (
-    <details class="walk-fold" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>{title}</summary>
-      {isOpen && children}
-    </details>
-  );
-}
-
 /** The arrow keys turn the steps, unless a control has its own use for them. */
 function useArrowKeys(back: () => void, next: () => void): void {
   useLayoutEffect(() => {
@@ -171,7 +160,7 @@ function Steps({ chapter, here, index, before, after }: ChapterProperties) {
       {take !== null && <StepChart lesson={lesson} take={take} />}
       <Prediction question={question} answer={answers[told]} onAnswer={answer} />
       <div class="walk-turn">
-        <button type="button" onClick={back}>Back</button>
+        <button type="button" aria-disabled={index === 0 && before === here.href} onClick={back}>Back</button>
         <span class="quiet">{index + 1} of {steps.length}</span>
         <button type="button" ref={nextButton} class={isTold && question === undefined ? "primary" : ""} onClick={next}>
           {!isTold ? "Skip ahead" : isLast ? "Next chapter" : question === undefined ? "Next" : "Just show me"}
@@ -188,12 +177,12 @@ export function ChapterView(properties: ChapterProperties) {
     <article class="walk-chapter">
       <h1>{here.title}</h1>
       <Steps {...properties} />
-      <Fold title="Try it yourself">
+      <Fold class="walk-fold" title="Try it yourself">
         <p><a href={`#/lab?${chapter.steps[index]?.run.link}`}>Open the run of this step in the lab</a>, or try the run below.</p>
         {canPlay.value ? <PlaygroundView playground={chapter.playground} /> : <p>{kLogIn}</p>}
       </Fold>
-      <Fold title="The theory"><div class="walk-text"><Theory /></div></Fold>
-      <Fold title="Sources">
+      <Fold class="walk-fold" title="The theory"><div class="walk-text"><Theory /></div></Fold>
+      <Fold class="walk-fold" title="Sources">
         <ul class="walk-text">{chapter.sources.map((each) => <li key={each.title}>{each.title}: {each.where}.</li>)}</ul>
       </Fold>
     </article>
