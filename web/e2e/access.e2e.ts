@@ -126,6 +126,20 @@ test("every page fits a screen of 360 pixels", async () => {
   await closeClean(seen);
 });
 
+test("a phone shows the links to the walk, the lab and the manual without scrolling", async () => {
+  const seen = await open({ viewport: { width: 360, height: 740 } });
+  const link = (name: string) => seen.page.getByRole("link", { name, exact: true });
+  for (const name of ["Learn gossip", "Lab", "Manual"]) {
+    const box = (await link(name).boundingBox())!;
+    expect(box.x + box.width, name).toBeLessThanOrEqual(360);
+  }
+  await link("Manual").click();
+  await seen.page.getByText("/usr/share/doc/grapevine/docs/README.md").waitFor();
+  expect(await sticksOut(seen.page, 360)).toEqual([]);
+  expect(await violations(seen.page)).toEqual([]);
+  await closeClean(seen);
+});
+
 test("dark colours follow the system, and the reader can choose others", async () => {
   const seen = await open({ colorScheme: "dark" });
   const background = () => seen.page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor);

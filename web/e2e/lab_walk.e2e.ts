@@ -119,6 +119,15 @@ test("axe-core finds nothing in a step, light and dark, and Tab reaches all that
   await closeClean(seen);
 });
 
+test("the walk begins with what gossip is, and the stories follow", async () => {
+  const seen = await walk("");
+  const { page } = seen;
+  await page.getByRole("heading", { name: "1. What gossip is" }).waitFor();
+  expect((await page.locator(".walk-contents a").allTextContents()).slice(0, 4))
+    .toEqual(["1. What gossip is", "How a group finds itself", "One rumor among five", "2. Rumor mongering"]);
+  await closeClean(seen);
+});
+
 test("the words of a chapter can be read without a login, lead to the next chapter, and wrong addresses lead back", async () => {
   const seen = await walk("2", {}, "");
   const { page } = seen;
@@ -131,6 +140,6 @@ test("the words of a chapter can be read without a login, lead to the next chapt
   await page.goto(`${bed.server.url}/ui/#/walk/2/7`);
   await page.getByText("2. Rumor mongering has steps 1 to 6.").waitFor();
   await page.goto(`${bed.server.url}/ui/#/walk/8`);
-  await page.getByRole("link", { name: "Begin with the story" }).waitFor();
+  await page.getByRole("link", { name: "Begin with the first chapter" }).waitFor();
   await closeClean(seen);
 });

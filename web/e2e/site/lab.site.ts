@@ -85,9 +85,9 @@ test("the lab weighs at most 1.5 MB compressed", () => {
 
 test("its opening leads to the walk, and it has no page of a daemon", async () => {
   const page = await visitor.open("");
-  await page.getByRole("link", { name: "Begin the walk" }).click();
+  await page.getByRole("main").getByRole("link", { name: "Learn gossip" }).click();
   await page.locator("main.walk").waitFor();
-  expect(await page.locator(".places a").allTextContents()).toEqual(["Walk", "Lab", "Manual"]);
+  expect(await page.locator(".places a").allTextContents()).toEqual(["Learn gossip", "Lab", "Manual"]);
   await page.goto(`${site.url}#/o/demo`);
   await page.getByRole("heading", { name: "No such page" }).waitFor();
 });
@@ -111,6 +111,7 @@ test("links of all experiments, with actions, end with the hash of grapevine lab
 test("what a user does is in the link, and a refused action is explained", async () => {
   const page = await visitor.open(`#/lab?${kRumor}`);
   await shown(page, ".lab-canvas[data-frame]");
+  await page.getByText("Interfere", { exact: true }).click();
   const kill = async (member: string) => {
     await page.getByLabel("Member", { exact: true }).fill(member);
     await page.getByRole("button", { name: "Kill", exact: true }).click();

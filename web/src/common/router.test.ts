@@ -19,7 +19,8 @@ test("the link of the lab is not changed", () => {
 });
 
 test("the walk begins with the story, and its parts have steps", () => {
-  expect(parseRoute("#/walk")).toEqual({ page: "walk", chapter: "story", step: "" });
+  expect(parseRoute("#/walk")).toEqual({ page: "walk", chapter: "1", step: "" });
+  expect(parseRoute("#/walk/story")).toEqual({ page: "walk", chapter: "story", step: "" });
   expect(parseRoute("#/walk/5")).toEqual({ page: "walk", chapter: "5", step: "" });
   expect(parseRoute("#/walk/build/3")).toEqual({ page: "walk", chapter: "build", step: "3" });
 });

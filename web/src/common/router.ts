@@ -44,6 +44,7 @@ export type Route =
   | OverlayRoute
   | { page: "lab"; link: string }
   | WalkRoute
+  | { page: "manual" }
   | { page: "unknown"; address: string };
 
 /** The path and the query of a hash. */
@@ -69,7 +70,8 @@ export function parseRoute(hash: string): Route {
   const [first, ...rest] = path.split("/").filter((part) => part !== "").map(decoded);
   if (first === undefined) return { page: "overlays" };
   if (first === "lab" && rest.length === 0) return { page: "lab", link: query };
-  if (first === "walk" && rest.length <= 2) return { page: "walk", chapter: rest[0] ?? "story", step: rest[1] ?? "" };
+  if (first === "manual" && rest.length === 0) return { page: "manual" };
+  if (first === "walk" && rest.length <= 2) return { page: "walk", chapter: rest[0] ?? "1", step: rest[1] ?? "" };
   return (first === "o" ? overlayRoute(rest, query) : null) ?? { page: "unknown", address: hash };
 }
 

@@ -14,8 +14,10 @@ export function Place({ address, isCurrent, children }: {
   return <a href={address} {...(isCurrent ? { "aria-current": "page" as const } : {})}>{children}</a>;
 }
 
-/** `children` follow the choice of colours. */
-export function Header({ places, children }: { places: ComponentChildren; children?: ComponentChildren }) {
+/** `places` follow the name, and `children` the choice of colours. `manual` is an address. */
+export function Header({ now, manual, places, children }: {
+  now: Route; manual: string; places?: ComponentChildren; children?: ComponentChildren;
+}) {
   return (
     <header class="top">
       <a class="skip" href="#content" onClick={(event) => {
@@ -24,7 +26,12 @@ export function Header({ places, children }: { places: ComponentChildren; childr
       }}>Skip to the content</a>
       <a class="brand" href="#/"><img src={`${import.meta.env.BASE_URL}icon.svg`} alt="" width="22" height="22" />
         Grapevine</a>
-      <nav class="places" aria-label="Main pages">{places}</nav>
+      <nav class="places" aria-label="Main pages">
+        {places}
+        <Place address="#/walk" isCurrent={now.page === "walk"}>Learn gossip</Place>
+        <Place address="#/lab" isCurrent={now.page === "lab"}>Lab</Place>
+        <Place address={manual} isCurrent={now.page === "manual"}>Manual</Place>
+      </nav>
       <span class="spring" />
       <Choice label={<span class="visually-hidden">Colours</span>} class="quiet" value={theme.value} onChoose={chooseTheme}
         options={[["system", "System colours"], ["light", "Light"], ["dark", "Dark"]]} />
@@ -47,7 +54,8 @@ function titleOf(now: Route): string {
   switch (now.page) {
     case "overlay": return `${now.entry || kOverlayPages[now.part]} – ${now.overlay} – Grapevine`;
     case "lab": return "Lab – Grapevine";
-    case "walk": return "How gossip works – Grapevine";
+    case "walk": return "Learn gossip – Grapevine";
+    case "manual": return "Manual – Grapevine";
     case "overlays": case "unknown": return "Grapevine";
   }
 }

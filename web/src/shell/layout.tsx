@@ -12,16 +12,8 @@ import Overlays from "../pages/overlays";
 import Walk from "../walk/index";
 import { Frame, Header, NoSuchPage, Place } from "./frame";
 import { Login } from "./login";
+import { Manual } from "./manual";
 import { OverlayFrame } from "./overlay";
-
-function Lessons({ now }: { now: Route }) {
-  return (
-    <>
-      <Place address="#/lab" isCurrent={now.page === "lab"}>Lab</Place>
-      <Place address="#/walk" isCurrent={now.page === "walk"}>Walk</Place>
-    </>
-  );
-}
 
 function OverlayTabs({ now }: { now: OverlayRoute }) {
   const { overlay, part } = now;
@@ -30,8 +22,6 @@ function OverlayTabs({ now }: { now: OverlayRoute }) {
       {Object.entries(kOverlayPages).map(([name, title]) => (
         <Place key={name} address={overlayAddress(overlay, name as OverlayPage)} isCurrent={name === part}>{title}</Place>
       ))}
-      <span class="spring" />
-      <Lessons now={now} />
     </nav>
   );
 }
@@ -53,11 +43,10 @@ function Silence() {
 function DaemonHeader({ now }: { now: Route }) {
   const shown = now.page === "overlay" && session.value !== null ? now : null;
   return (
-    <Header places={
+    <Header now={now} manual="#/manual" places={
       <>
         <Place address="#/" isCurrent={now.page === "overlays"}>Overlays</Place>
-        {shown === null ? <Lessons now={now} />
-          : <a href={overlayAddress(shown.overlay)} aria-current="true">{shown.overlay}</a>}
+        {shown !== null && <a href={overlayAddress(shown.overlay)} aria-current="true">{shown.overlay}</a>}
       </>
     }>
       {session.value !== null && <button type="button" onClick={() => void logOut()}>Log out</button>}
@@ -69,6 +58,7 @@ function DaemonHeader({ now }: { now: Route }) {
 
 function Page({ now }: { now: Route }) {
   if (now.page === "walk") return <Walk chapter={now.chapter} />;
+  if (now.page === "manual") return <Manual />;
   if (now.page === "lab") return canPlay.value ? <Lab link={now.link} /> : <Login />;
   if (session.value === null) return <Login />;
   switch (now.page) {

@@ -13,12 +13,13 @@ export function Opening() {
         the news multiplies in every round, so a few rounds reach thousands. Lost messages hardly matter, and no server
         is essential.</p>
       <ul>
-        <li class="card"><a href="#/walk">Begin the walk</a>
-          See three servers find each other and notice a crash, step by step.</li>
+        <li class="card"><a href="#/walk">Learn gossip</a>
+          See a rumor spread, and servers find each other and notice a crash, step by step.</li>
         <li class="card"><a href="#/lab">Open the lab</a>
           Spread a rumor among a thousand servers, kill some, or cut the network.</li>
         <li class="card"><a href={kManual}>Read the manual</a>
-          Grapevine uses gossip to find healthy services. The walk and the lab run its code in your browser.</li>
+          Grapevine uses gossip to carry messages, share state and find services.
+          These pages run its code in your browser.</li>
       </ul>
     </main>
   );

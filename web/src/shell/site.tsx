@@ -2,18 +2,14 @@
 import { route } from "../common/router";
 import Lab from "../lab/index";
 import Walk from "../walk/index";
-import { Frame, Header, NoSuchPage, Place } from "./frame";
+import { Frame, Header, NoSuchPage } from "./frame";
 import { kManual, Opening } from "./opening";
 
 export function Site() {
   const now = route.value;
   return (
     <Frame now={now}>
-      <Header places={<>
-        <Place address="#/walk" isCurrent={now.page === "walk"}>Walk</Place>
-        <Place address="#/lab" isCurrent={now.page === "lab"}>Lab</Place>
-        <Place address={kManual} isCurrent={false}>Manual</Place>
-      </>} />
+      <Header now={now} manual={kManual} />
       {now.page === "walk" ? <Walk chapter={now.chapter} />
         : now.page === "lab" ? <Lab link={now.link} />
           : now.page === "overlays" ? <Opening />

@@ -1,5 +1,5 @@
-// The walk: two stories, seven chapters with runs and predictions, the story of a service, and then
-// programs to write. The runs may need a login, the texts do not.
+// The walk, which the page calls "Learn gossip": seven chapters with runs and predictions, three
+// stories, and then programs to write. The runs may need a login, the texts do not.
 import { useEffect, useRef } from "preact/hooks";
 
 import { route } from "../common/router";
@@ -17,10 +17,12 @@ interface Part extends Place {
 const part = (name: string, title: string): Part => ({ name, title, href: `#/walk/${name}` });
 const stories = (...names: string[]) =>
   kStories.filter(({ name }) => names.includes(name)).map(({ name, title }) => part(name, title));
+const kNumbered = kChapters.map((chapter, index) => part(String(index + 1), `${index + 1}. ${chapter.title}`));
 
 const kParts: readonly Part[] = [
+  ...kNumbered.slice(0, 1),
   ...stories("story", "five"),
-  ...kChapters.map((chapter, index) => part(String(index + 1), `${index + 1}. ${chapter.title}`)),
+  ...kNumbered.slice(1),
   ...stories("service"),
   part("build", "Build your own"),
   part("library", "Use the library"),
@@ -44,7 +46,7 @@ function Page({ name, step }: { name: string; step: string }) {
   if (name === "build") return <Build step={step} />;
   if (name === "library") return <Library />;
   if (here === undefined || after === undefined) {
-    return <><h1>No such chapter</h1><p><a href="#/walk">Begin with the story</a>, or choose from the list.</p></>;
+    return <><h1>No such chapter</h1><p><a href="#/walk">Begin with the first chapter</a>, or choose from the list.</p></>;
   }
   const chapter = kChapters[Number(name) - 1];
   if (chapter === undefined) return <Story key={name} name={name} step={step} next={after} />;

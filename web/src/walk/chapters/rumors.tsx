@@ -30,7 +30,7 @@ export const rumors: Chapter = {
   steps: [
     {
       run: forever, stop: 10,
-      says: say`The rule of the last chapter has a flaw: it has no end. In this run, ${that("all members", (run) => unaware(run) === 0)}
+      says: say`The rule of the first chapter has a flaw: it has no end. In this run, ${that("all members", (run) => unaware(run) === 0)}
         have known the rumor since round ${is("6", lastRound)}. They skip earlier partners, yet round
         ${is("10", rounds)} costs ${is("13", copies)} messages, and ${that("none of them", (run) => wasted(run) === copies(run))} tells anything new.`,
     },
