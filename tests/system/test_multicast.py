@@ -96,6 +96,23 @@ class Multicast(unittest.TestCase):
                    for i, host in enumerate(hosts)}
         self.find_each_other(daemons)
 
+    def test_a_network_with_only_ipv6_needs_no_bind(self):
+        hosts = self.hosts(self.add(Network), 2, "fd77::{}/64")
+        self.find_each_other({f"d{i}": self.start(host, f"d{i}", "--multicast")
+                              for i, host in enumerate(hosts)})
+
+    def test_only_the_default_bind_follows_the_family_of_the_host(self):
+        network = self.add(Network)
+        for address, flags, bind in (("fd77::{}/64", (), "[::]:9471"),
+                                     ("fd78::{}/64", ("--bind", "0.0.0.0:9471"), "0.0.0.0:9471"),
+                                     ("10.77.0.{}/24", (), "0.0.0.0:9471")):
+            [host] = self.hosts(network, 1, address)
+            daemon = self.start(host, "d", "--overlay", "own", *flags)
+            network.connect(host, "10.79.0.1/24")
+            self.assertEqual(daemon.run("reload")[0], 0)
+            shown = json.loads(daemon.run("overlay", "show", "own", "--json")[1])
+            self.assertEqual(shown["bind"], bind)
+
     def test_a_group_of_ones_own_works_in_both_families(self):
         network = self.add(Network)
         for group in ("239.77.1.2:7777", "[ff12::77:1]:7777", "[ff15::77:1]:7777"):

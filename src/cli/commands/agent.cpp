@@ -24,6 +24,8 @@ struct Agent : Command {
             for (const std::string& text : texts) sources.flags.emplace_back(key, text);
         }
         sources.config_file = *config_file;
+        // The daemon lists them again when it starts, and logs a failure then.
+        if (auto listed = runtime::list_interfaces()) sources.interfaces = *std::move(listed);
         const auto config = daemon::load_config(sources);
         if (!config) return fail_with(config.error());
         if (!*is_check) {

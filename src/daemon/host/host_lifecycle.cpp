@@ -197,9 +197,7 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
 void Host::make_from_port(control::OverlaySpec spec, OverlayOrigin origin, std::uint16_t port,
                           Shown reply) {
     auto next = spec;
-    const bool has_both =
-        needs_ipv6(spec.seeds.value_or(std::vector<std::string>()), network_.interfaces());
-    spec.bind = fmt::format("{}:{}", has_both ? "[::]" : "0.0.0.0", port);
+    spec.bind = default_bind(spec, network_.interfaces(), port);
     const bool is_last = overlays_.contains(spec.name) || port == kDefaultPortLast;
     make(std::move(spec), origin,
          [this, next = std::move(next), origin, port, is_last,

@@ -228,6 +228,12 @@ bool needs_ipv6(const std::vector<std::string>& seeds, const Interfaces& interfa
     return has_v6 && (!has_v4 || std::ranges::any_of(seeds, is_v6));
 }
 
+std::string default_bind(const control::OverlaySpec& spec, const Interfaces& interfaces,
+                         std::uint16_t port) {
+    const bool has_both = needs_ipv6(spec.seeds.value_or(std::vector<std::string>()), interfaces);
+    return fmt::format("{}:{}", has_both ? "[::]" : "0.0.0.0", port);
+}
+
 Outcome<Location> find_location(const control::OverlaySpec& spec, const Surroundings& around) {
     const std::vector<OwnAddress> all = own_addresses(around.interfaces, *spec.seeds);
     Location location;

@@ -32,10 +32,15 @@ struct Surroundings {
 std::vector<std::string> names_to_resolve(const control::OverlaySpec& spec,
                                           const std::vector<runtime::Interface>& interfaces);
 
-/// Whether a new overlay without `bind` should take both families: this host has an address of
+/// Whether an overlay without `bind` should take both families: this host has an address of
 /// IPv6, and either none of IPv4 or a seed of IPv6.
 bool needs_ipv6(const std::vector<std::string>& seeds,
                 const std::vector<runtime::Interface>& interfaces);
+
+/// The `bind` of a native overlay that has none, whether it is configured or created at run time.
+/// This `spec` need not be checked or complete.
+std::string default_bind(const control::OverlaySpec& spec,
+                         const std::vector<runtime::Interface>& interfaces, std::uint16_t port);
 
 /// Refused (unavailable) if `bind`, or all of `advertise`, stand for no address at present.
 Outcome<Location> find_location(const control::OverlaySpec& spec, const Surroundings& around);

@@ -76,6 +76,7 @@ void OverlayLayers::configure(const Config& config, const std::string& overlay) 
     const auto listed = std::ranges::find(config.overlays, overlay, &OverlaySpec::name);
     table.reset();
     if (listed != config.overlays.end()) table = *listed;
+    fallback_bind = table ? table->bind : std::nullopt;
     if (config.additions.contains(overlay)) table = config.additions.at(overlay);
 }
 
@@ -93,6 +94,7 @@ OverlaySpec OverlayLayers::spec() const {
     if (stored && uses_stored()) spec = table ? added_to(*stored, *table) : *stored;
     if (is_gossiperl(spec)) return completed(std::move(spec), host_name);
     if (!spec.keys) spec.keys = own_keys;
+    if (!spec.bind) spec.bind = fallback_bind;
     control::Labels labels = spec.labels.value_or(control::Labels());
     add_weaker_labels(labels, host_labels);
     spec.labels = std::move(labels);
@@ -102,7 +104,8 @@ OverlaySpec OverlayLayers::spec() const {
 std::vector<control::SettingView> OverlayLayers::sources() const {
     const OverlaySpec used = spec();
     if (is_gossiperl(used)) return {};
-    const OverlaySpec usual = completed({}, host_name);
+    OverlaySpec usual = completed({}, host_name);
+    if (!stored && table && !table->bind) usual.bind = used.bind;
     std::vector<control::SettingView> views;
     for (const Setting& setting : control::overlay_settings()) {
         const std::string name(setting.last_name());

@@ -22,6 +22,8 @@ struct OverlayLayers {
     CommonSettings decided{};                      ///< By an operator, for all members.
     /// In use while no layer has keys: those that this daemon has made, or has got at run time.
     std::optional<std::vector<std::string>> own_keys{};
+    /// In use while no layer has `bind`: the default that the configuration has for this host.
+    std::optional<std::string> fallback_bind{};
 
     /// Replaces the layers that come from the configuration.
     void configure(const Config& config, const std::string& overlay);

@@ -9,6 +9,8 @@
 #include "base/endpoint.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "daemon/host/location.hpp"
+#include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/config_file.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/config_listeners.hpp"
@@ -267,6 +269,8 @@ private:
             }
             if (!spec.keys && !is_gossiperl(spec)) config_.additions[spec.name] = spec;
             const bool is_named = spec.member_name || places_.contains("name");
+            if (!spec.bind && !is_gossiperl(spec))
+                spec.bind = default_bind(spec, config_.sources.interfaces, kDefaultOverlayPort);
             set_defaults(spec, config_.name);
             if (is_gossiperl(spec)) {
                 complete_gossiperl(spec);

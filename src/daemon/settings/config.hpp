@@ -11,6 +11,7 @@
 
 #include "base/error.hpp"
 #include "control/control.hpp"
+#include "runtime/net/interfaces.hpp"
 
 namespace grapevine::daemon {
 
@@ -30,6 +31,8 @@ struct ConfigSources {
     std::string host_name;  ///< The default of `name`.
     /// Whether a daemon may have used this state folder before; absent: none has.
     bool (*may_have_state)(const std::string& folder) = nullptr;
+    /// For the default of `bind`. They are those of the start, so that a reload moves no overlay.
+    std::vector<runtime::Interface> interfaces{};
 };
 
 /// The environment, identity and host name of this process.
