@@ -18,5 +18,8 @@ inline constexpr std::size_t kDetailsShownMax = 5;
 /// At the limit: those that have been idle for longest are left out; with this cursor their events
 /// can repeat after a restart of the daemon.
 inline constexpr std::size_t kPrintedStreamsMax = 64;
+/// Pages of 100 changes that `top` reads for one picture, so that it still draws during a flood.
+/// At the limit: the next picture continues there.
+inline constexpr std::size_t kTopPagesMax = 20;
 
 }  // namespace grapevine::cli

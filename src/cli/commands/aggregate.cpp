@@ -22,14 +22,15 @@ std::string show_definition(const json::value& definition, const Paint& /*paint*
 }
 
 std::string aggregates_table(const json::value& answer, const Paint& paint) {
-    const Show count = [](const json::value& rows, const Paint&) {
-        return std::to_string(rows.is_array() ? rows.get_array().size() : 0);
+    const Show count = [](const json::value& aggregate, const Paint&) {
+        return std::to_string(items_at(aggregate, "rows").size()) +
+               (truth_at(aggregate, "is_truncated") ? " (cut)" : "");
     };
     return table_of(items_at(answer, "aggregates"),
                     {{"NAME", "/name"},
                      {"DEFINITION", "/definition", {}, show_definition, kFlowing},
                      {"STATE", "/state"},
-                     {"ROWS", "/rows", kRight, count},
+                     {"ROWS", "", kRight, count},
                      {"CONTRIBUTORS", "/contributors", kRight},
                      {"LACKING", "/lacking", kRight},
                      {"AGE", "/age_ms", kRight, show_age}},

@@ -1,5 +1,7 @@
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/views/full_list.hpp"
+#include "daemon/limits.hpp"
 
 namespace grapevine::cli {
 
@@ -85,7 +87,10 @@ struct Info : DaemonCommand {
         const json::value overlays = GV_TRY(remote.get("/v1/overlays"));
         if (!info.is_object()) info = json::object();
         info.get_object()["overlays"] = value_at(overlays, "overlays");
-        return print(info, info_page);
+        GV_TRY_VOID(print(info, info_page));
+        console.err << full_list_warning(items_at(info, "conditions").size(), kConditionsMax,
+                                         "conditions");
+        return {};
     }
 };
 

@@ -113,17 +113,22 @@ private:
         filter_ = GV_TRY(
             attempt(control::MemberFilter::parse_labels(*labels, "label"), ExitCode::failed));
         if (console.is_out_terminal && !*is_json) console.out << "\x1b[2J";
+        Attempt<void> taken;
         GV_TRY_VOID(remote.follow({
             .path = [](const auto&) { return "/events?events=0&members=1&from=now"; },
             .take =
-                [this](const ServerEvent& event) {
+                [&](const ServerEvent& event) {
+                    if (event.kind == "missed") {
+                        console.err << "some changes are missing; listing all members again\n";
+                        taken = fetch();
+                    }
                     take(event);
-                    return true;
+                    return taken.has_value();
                 },
             // All later changes arrive over the stream, so a table that is fetched now is complete.
             .on_open = [this] { return fetch(); },
         }));
-        return {};
+        return taken;
     }
 
     Attempt<void> fetch() {

@@ -6,6 +6,8 @@
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/reader_wait.hpp"
+#include "cli/views/full_list.hpp"
+#include "control/limits.hpp"
 #include "control/services.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
@@ -54,7 +56,14 @@ struct ServiceReaders : OverlayCommand {
     TextOption name{this, "name NAME", "The name of a service.", kRequired};
 
     Attempt<void> run() override {
-        return print(GV_TRY(remote.get(service_path(*name) + "/readers")), readers_table);
+        const json::value answer = GV_TRY(remote.get(service_path(*name) + "/readers"));
+        GV_TRY_VOID(print(answer, readers_table));
+        std::map<std::string, std::size_t> counts;
+        for (const json::value& reader : items_at(answer, "readers"))
+            ++counts[text_at(reader, "host")];
+        for (const auto& [host, count] : counts)
+            console.err << full_list_warning(count, kReadersNamedMax, "readers on " + host);
+        return {};
     }
 };
 

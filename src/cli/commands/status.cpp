@@ -7,7 +7,9 @@
 #include "cli/status/history_view.hpp"
 #include "cli/status/report.hpp"
 #include "cli/status/report_view.hpp"
+#include "cli/views/full_list.hpp"
 #include "control/admission.hpp"
+#include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 
 // What is wrong, since when, and what happened before.
@@ -30,7 +32,16 @@ struct StatusCommand : OverlayCommand {
     Attempt<void> run() override {
         const json::value report = GV_TRY(examine());
         if (!truth_at(report, "is_ok")) exit_code = static_cast<int>(ExitCode::problems);
-        return print(report, status_report_page);
+        GV_TRY_VOID(print(report, status_report_page));
+        for (const json::value& status : items_at(report, "overlays")) {
+            const auto warn = [&](const std::string& list, std::size_t count_max) {
+                console.err << full_list_warning(items_at(status, list).size(), count_max,
+                                                 list + " of " + text_at(status, "overlay"));
+            };
+            warn("drains", kProblemsMax);
+            if (*is_json) warn("alerts", kAlertsMax);
+        }
+        return {};
     }
 
 private:

@@ -78,6 +78,7 @@ private:
                 fmt::format("/sessions/{}/subscriptions/events", percent_encoded(session));
             const json::value start = GV_TRY(remote.send("PUT", path, wanted));
             passed.replace(string_at(start, "cursor"));
+            if (!std::exchange(is_protocol_checked_, true)) warn_of_gossiperl();
             return {};
         };
         const auto take = [&](const ServerEvent& event) {
@@ -114,6 +115,17 @@ private:
         return remote.follow({.path = path, .take = take, .time_max = time_max});
     }
 
+    /// That protocol has no patterns, and the daemon announces only the types of its old clients.
+    void warn_of_gossiperl() {
+        const auto overlay = remote.get("");  // A token may allow events, and not this question.
+        if (!overlay || text_at(*overlay, "protocol") != "gossiperl") return;
+        console.err
+            << "warning: with gossiperl's protocol, other hosts send only what gossiperl "
+               "clients subscribe to\n"
+               "  cure: subscribe with such a client on this host too, or use a native overlay\n"
+            << std::flush;
+    }
+
     /// Returns whether more events are wanted.
     bool show(std::string_view kind, const json::value& item) {
         console.out << (*is_json ? json_line(json::serialize(item))
@@ -123,6 +135,7 @@ private:
     }
 
     std::uint64_t received_ = 0;
+    bool is_protocol_checked_ = false;
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "cli/daemon_command.hpp"
+#include "cli/limits.hpp"
 #include "cli/status/report.hpp"
 #include "cli/views/top_view.hpp"
 #include "runtime/clock.hpp"
@@ -12,7 +13,7 @@ namespace {
 
 constexpr int kStandardOutput = 1;
 
-/// Asks the daemon five short questions for each picture.
+/// Asks the daemon a few short questions for each picture.
 struct Top : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -36,13 +37,21 @@ private:
     Attempt<void> fetch() {
         const json::value overlay = GV_TRY(remote.get(""));
         const json::value members = GV_TRY(remote.get("/members"));
-        std::string path = "/events?members=1&events=0";
-        add_query(path, cursor_.empty() ? "from" : "cursor", cursor_.empty() ? "now" : cursor_);
-        const json::value news = GV_TRY(remote.get(path));
-        cursor_ = text_at(news, "next");
+        GV_TRY_VOID(fetch_news());
         view_.update(clock_.now(), overlay, members);
-        view_.add_news(news);
         view_.set_report(GV_TRY(report_on_overlay(remote, overlay)));
+        return {};
+    }
+
+    Attempt<void> fetch_news() {
+        for (std::size_t page = 0; page < kTopPagesMax; ++page) {
+            std::string path = "/events?members=1&events=0";
+            add_query(path, cursor_.empty() ? "from" : "cursor", cursor_.empty() ? "now" : cursor_);
+            const json::value news = GV_TRY(remote.get(path));
+            cursor_ = text_at(news, "next");
+            view_.add_news(news);
+            if (items_at(news, "items").empty()) break;
+        }
         return {};
     }
 

@@ -41,6 +41,7 @@ std::string show_round_trip(const json::value& cell, const Paint& /*paint*/) {
 std::string news_line(const json::value& item) {
     const std::string type = text_at(item, "type");
     const std::string when = format_wall_time(number_at(item, "seen_at_ms"));
+    if (type == "missed") return "some changes are missing here";
     if (type == "member") {
         return fmt::format("{}  {:<10} {}", when, safe_text(text_at(item, "kind")),
                            safe_text(text_at(value_at(item, "member"), "name")));
