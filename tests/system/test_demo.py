@@ -33,6 +33,7 @@ def processes_with(text):
 class Demo(unittest.TestCase):
     def setUp(self):
         # All that a demo makes lies below TMPDIR, so this is where its traces are looked for.
+        # The commands of other tests do not find a demo there.
         self.folder = tempfile.TemporaryDirectory(prefix="gv-demo-test-")
         self.addCleanup(self.folder.cleanup)
 
@@ -54,6 +55,10 @@ class Demo(unittest.TestCase):
         self.assertEqual(set(numbers), {
             "members", "converged_ms", "events_published", "events_delivered", "events_expected",
             "gaps", "detected_first_ms", "detected_last_ms", "rejoined_ms", "steps"})
+        self.assertRegex(err, r"(?s)1\. .*d5, the seed.*2\. A message.*d5 reads green.*d5 is killed"
+                              r".*reaches 4 of 4.*reads red.*5\. A program crashes.*&to=/walk")
+        self.assertCountEqual(re.findall(r"(d\d) got it from d\d after", err),
+                              ["d2", "d3", "d4", "d5"])
         steps = numbers["steps"]
         self.assertEqual(list(steps), ["crash", "silence", "rollout"])
         for step in steps.values():
@@ -84,12 +89,13 @@ class Demo(unittest.TestCase):
             shown += line
             if "until Ctrl-C" in line:
                 break
-        commands = shown.partition("another terminal:\n")[2].splitlines()[:-1]
-        self.assertEqual(len(commands), 4, shown)
+        commands = shown.partition("another terminal:\n")[2].partition("\n\n")[0].splitlines()
+        self.assertEqual(len(commands), 9, shown)
         tried = subprocess.run(["sh", "-c", "\n".join(commands)], env=environment(), text=True,
                                capture_output=True, check=True)
-        self.assertRegex(tried.stdout, r"(?s)3 of 3 instances.*web-3.*v2.*crashed")
-        origin, code = re.search(r"(http://\S+)/ui/#login=(\S+)", shown).groups()
+        self.assertRegex(tried.stdout,
+                         r"(?s)hello\nred\n.*3 of 3 instances.*web-3.*v2.*crashed.*/ui/.*to=/lab")
+        origin, code = re.search(r"(http://\S+)/ui/#login=(\S+)&to=/walk", shown).groups()
         login = urllib.request.Request(f"{origin}/v1/logins/redeem",
                                        json.dumps({"code": code}).encode(),
                                        {"Content-Type": "application/json"})

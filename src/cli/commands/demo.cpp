@@ -2,14 +2,13 @@
 #include <boost/json/serialize.hpp>
 #include <csignal>
 #include <deque>
-#include <functional>
-#include <thread>
 
 #include "base/size.hpp"
 #include "base/text/shell.hpp"
 #include "cli/command.hpp"
 #include "cli/demo/demo_caller.hpp"
 #include "cli/demo/demo_cluster.hpp"
+#include "cli/demo/demo_gossip.hpp"
 #include "cli/demo/demo_server.hpp"
 #include "cli/demo/demo_traffic.hpp"
 #include "cli/status/report.hpp"
@@ -21,25 +20,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// After this time a wait has failed. It is many times what a step takes on an idle host, because
-/// the demo must also work on a busy laptop or in CI.
-constexpr Duration kDemoWaitMax = 60s;
-/// Between two looks at a time that is measured.
-constexpr Duration kMeasureInterval = 10ms;
 /// Requests are counted for so long after a fault is known, to show that no more fail.
 constexpr Duration kAftermath = 1s;
 constexpr std::size_t kDemoServers = 3;
 
-volatile std::sig_atomic_t g_signal = 0;
-
-extern "C" void note_signal(int number) {
-    g_signal = number;
-}
-
-/// From now on, Ctrl-C and other signals only set a flag, and a closed pipe is a failed write.
-void catch_signals() {
-    for (const int number : {SIGINT, SIGTERM, SIGHUP}) std::signal(number, note_signal);
-    std::signal(SIGPIPE, SIG_IGN);
+/// With --json, standard output is only for the object.
+Console to_standard_error(const Console& console) {
+    return {console.err, console.err, console.in, console.environment, console.is_err_terminal};
 }
 
 std::int64_t to_ms(Duration duration) {
@@ -70,10 +57,9 @@ class Story {
 public:
     Story(const Demo& demo, DemoCluster& cluster)
         : demo_(demo),
-          out_(*demo.is_json ? demo.console.err : demo.console.out),
-          paint_(*demo.is_json ? demo.console.err_paint() : demo.console.out_paint()),
           cluster_(cluster),
           traffic_(cluster, *demo.rate),
+          stage_(*demo.is_json ? to_standard_error(demo.console) : demo.console, cluster, traffic_),
           victim_(std::min<std::size_t>(2, cluster.size() - 1)) {
         for (std::size_t number = 1; number <= kDemoServers; ++number) {
             // One server is frozen. Two would outnumber the third, and stay in use as its reserve.
@@ -83,7 +69,7 @@ public:
     }
 
     Attempt<void> tell() {
-        GV_TRY_VOID(start_daemons());
+        GV_TRY_VOID(show_gossip());
         GV_TRY_VOID(start_service());
         GV_TRY_VOID(crash_program());
         GV_TRY_VOID(silence_host());
@@ -123,33 +109,31 @@ private:
         for (std::size_t index = 0; index < cluster_.size(); ++index) traffic_.assign(index, part);
     }
 
-    Attempt<void> start_daemons() {
-        say(fmt::format(
+    Attempt<void> show_gossip() {
+        stage_.say(fmt::format(
             "Starting {} daemons on this machine, with the profile {}. Each stands for a host.",
             cluster_.size(), *demo_.profile));
-        const Instant begun = traffic_.now();
         traffic_.start();
-        for (std::size_t index = 0; index < cluster_.size(); ++index) {
-            GV_TRY_VOID(cluster_.start(index));
-            if (index == 0) GV_TRY_VOID(until_ready(0));  // It is the seed of the others.
-        }
-        for (std::size_t index = 1; index < cluster_.size(); ++index)
-            GV_TRY_VOID(until_ready(index));
-        GV_TRY_VOID(wait("the daemons did not find each other", [this] { return is_converged(); }));
-        converged_ms_ = to_ms(traffic_.now() - begun);
+        DemoGossip gossip(stage_, cluster_, traffic_);
+        converged_ms_ = to_ms(GV_TRY(gossip.join()));
+        GV_TRY_VOID(gossip.spread_message());
+        GV_TRY_VOID(gossip.share_key());
+        GV_TRY_VOID(gossip.lose_seed());
         assign_all(Part::publishes);
         return {};
     }
 
     Attempt<void> start_service() {
+        stage_.say("\nThe same gossip tells each host where services run.");
         caller_.emplace(cluster_.dns(0), traffic_.clock());
         for (DemoServer& server : servers_) GV_TRY_VOID(server.start("v1"));
         for (DemoServer& server : servers_) GV_TRY_VOID(until_called(server, "v1"));
-        say(fmt::format(
+        stage_.say(fmt::format(
             "Three web servers run on {}, {} and {}. A caller on {} sends {} requests a second.",
             host_of(servers_[0]), host_of(servers_[1]), host_of(servers_[2]), cluster_.name(0),
             kDemoRequestsPerSecond));
-        say(fmt::format("For each it asks DNS for {}, and it never retries.", kDemoServiceName));
+        stage_.say(
+            fmt::format("For each it asks DNS for {}, and it never retries.", kDemoServiceName));
         GV_TRY(show_status());
         return {};
     }
@@ -164,7 +148,7 @@ private:
         GV_TRY_VOID(end_step("crash", known, "knew after"));
         GV_TRY_VOID(server.start("v1"));
         GV_TRY_VOID(until_called(server, "v1"));
-        say(fmt::format("   {} is started again.", server.id()));
+        stage_.say(fmt::format("   {} is started again.", server.id()));
         return {};
     }
 
@@ -172,7 +156,7 @@ private:
         const std::string& name = cluster_.name(victim_);
         // An event that only this daemon has would be lost.
         traffic_.assign(victim_, Part::receives);
-        GV_TRY_VOID(pass(DemoLedger::kSettle + 100ms));
+        GV_TRY_VOID(stage_.pass(DemoLedger::kSettle + 100ms));
         GV_TRY_VOID(begin_step(
             fmt::format("A host falls silent: {} and its web server are frozen.", name)));
         const Instant frozen_at = traffic_.now();
@@ -180,11 +164,7 @@ private:
         for (DemoServer* server : servers_of_victim()) server->signal(SIGSTOP);
         traffic_.assign(victim_, Part::none);
         const Duration known = GV_TRY(until_unlisted(*servers_of_victim().front(), frozen_at));
-        std::vector<Instant> seen;
-        GV_TRY_VOID(wait(fmt::format("not all daemons noticed that {} is dead", name), [&] {
-            seen = sightings_of_death();
-            return seen.size() + 1 == cluster_.size();
-        }));
+        const std::vector<Instant> seen = GV_TRY(stage_.until_dead(victim_));
         detected_first_ms_ = to_ms(std::ranges::min(seen) - frozen_at);
         detected_last_ms_ = to_ms(std::ranges::max(seen) - frozen_at);
         return end_step("silence", known, "knew after");
@@ -194,18 +174,13 @@ private:
         const std::string& name = cluster_.name(victim_);
         cluster_.kill(victim_);
         for (DemoServer* server : servers_of_victim()) server->kill();
-        const Instant started_at = traffic_.now();
-        GV_TRY_VOID(cluster_.start(victim_));
-        GV_TRY_VOID(until_ready(victim_));
-        GV_TRY_VOID(wait(fmt::format("not all daemons saw {} again", name),
-                         [this] { return is_converged(); }));
-        rejoined_ms_ = to_ms(traffic_.now() - started_at);
+        rejoined_ms_ = to_ms(GV_TRY(stage_.restart(victim_)));
         traffic_.assign(victim_, Part::publishes);
         for (DemoServer* server : servers_of_victim()) {
             GV_TRY_VOID(server->start("v1"));
             GV_TRY_VOID(until_called(*server, "v1"));
         }
-        say(fmt::format("   {} is started again.", name));
+        stage_.say(fmt::format("   {} is started again.", name));
         return {};
     }
 
@@ -218,44 +193,68 @@ private:
             server.stop();
             const Duration known = GV_TRY(until_unlisted(server, stopped_at));
             slowest = std::max(slowest, known);
-            GV_TRY_VOID(wait(server.id() + " did not stop", [&] { return server.has_ended(); }));
+            GV_TRY_VOID(
+                stage_.wait(server.id() + " did not stop", [&] { return server.has_ended(); }));
             GV_TRY_VOID(server.start("v2"));
             GV_TRY_VOID(until_called(server, "v2"));
-            say(fmt::format("   {} answers with v2.", server.id()));
+            stage_.say(fmt::format("   {} answers with v2.", server.id()));
         }
         return end_step("rollout", slowest, "knew of each drain within");
     }
 
     Attempt<void> stay() {
         const Connection first = cluster_.connection(0).value();
-        const json::value login =
-            GV_TRY(Remote(first, plain_console_).send("POST", "/v1/logins", json::object()));
-        say(fmt::format("\nThe dashboard (the link works once, for {} minutes):\n   {}{}",
-                        number_at(login, "expires_in_s") / 60, first.url, text_at(login, "path")));
-        say(fmt::format(
-            "Try in another terminal:\n   export GRAPEVINE_URL={} GRAPEVINE_TOKEN_FILE={}",
-            first.url, shell_word(first.token_file)));
-        for (const char* command : {"status", "service show web", "history"}) {
-            say(fmt::format("   {} {}", shell_word(cluster_.program().string()), command));
+        stage_.say(
+            "\nCommands find the demo. They need the export only if this host has a daemon.");
+        stage_.say("Try in another terminal:");
+        stage_.say(fmt::format("   export GRAPEVINE_URL={} GRAPEVINE_TOKEN_FILE={}", first.url,
+                               shell_word(first.token_file)));
+        for (const char* command :
+             {"publish news hello", "subscribe news --from oldest --count 1", "state get colour",
+              "status", "service show web", "history", "ui", "lab"}) {
+            stage_.say(fmt::format("   {} {}", shell_word(cluster_.program().string()), command));
         }
+        const auto stayed = offer_links(first);
+        return DemoStage::take_signal() ? Attempt<void>() : stayed;
+    }
+
+    /// The user may be away during the build and the demo, so the last link is always a valid one.
+    Attempt<void> offer_links(const Connection& first) {
         const bool has_end = demo_.seconds.is_given();
-        say(has_end ? fmt::format("The demo ends in {}.", demo_.seconds.text())
-                    : "The demo runs until Ctrl-C.");
-        const auto stayed = pass(has_end ? *demo_.seconds : Duration::max());
-        const bool is_interrupted = g_signal != 0;
-        g_signal = 0;
-        return is_interrupted ? Attempt<void>() : stayed;
+        stage_.say(
+            "\nLearn gossip in a walk through its ideas; the link also opens the dashboard and the "
+            "lab.");
+        Duration life = GV_TRY(show_link(first));
+        stage_.say(has_end ? fmt::format("The demo ends in {}.", demo_.seconds.text())
+                           : "The demo runs until Ctrl-C.");
+        Duration left = has_end ? *demo_.seconds : Duration::max();
+        while (left > life) {
+            GV_TRY_VOID(stage_.pass(life));
+            left -= life;
+            life = GV_TRY(show_link(first));
+        }
+        return stage_.pass(left);
+    }
+
+    /// Returns how long the link is valid.
+    Attempt<Duration> show_link(const Connection& first) {
+        const json::value login =
+            GV_TRY(Remote(first, stage_.console()).send("POST", "/v1/logins", json::object()));
+        const std::chrono::seconds life(number_at(login, "expires_in_s"));
+        stage_.say(fmt::format("   {}{}&to=/walk (works once, for {} minutes)", first.url,
+                               text_at(login, "path"), life / 1min));
+        return Duration(life);
     }
 
     Attempt<void> count_events() {
         assign_all(Part::receives);
-        GV_TRY_VOID(wait("not all events were delivered",
-                         [this] { return traffic_.counts().is_complete(); }));
+        GV_TRY_VOID(stage_.wait("not all events were delivered",
+                                [this] { return traffic_.counts().is_complete(); }));
         const DemoCounts counts = traffic_.counts();
         if (counts.gaps > 0)
             return fail(ExitCode::failed, fmt::format("{} gaps were reported", counts.gaps));
         if (!counts.publish_failure.empty()) return fail(ExitCode::failed, counts.publish_failure);
-        say(fmt::format(
+        stage_.say(fmt::format(
             "\nMeanwhile the daemons exchanged {} events; half arrived within {}, 99 % within {}.",
             counts.published, format_round_trip(counts.latency_median.value_or(0s) / 1us),
             format_round_trip(counts.latency_p99.value_or(0s) / 1us)));
@@ -264,17 +263,17 @@ private:
 
     Attempt<void> begin_step(const std::string& title) {
         before_step_ = GV_TRY(await_open_requests());
-        say("\n" + paint_(Style::strong, fmt::format("{}. {}", steps_.size() + 1, title)));
+        stage_.announce(title);
         return {};
     }
 
     Attempt<void> end_step(std::string_view name, Duration known, std::string_view knew) {
-        say(fmt::format("   caller:   {} {}", knew, format_age(to_ms(known))));
-        GV_TRY_VOID(pass(kAftermath));
+        stage_.say(fmt::format("   caller:   {} {}", knew, format_age(to_ms(known))));
+        GV_TRY_VOID(stage_.pass(kAftermath));
         const CallerState after = GV_TRY(await_open_requests());
         const std::uint64_t requests = after.ended - before_step_.ended;
         const std::uint64_t failed = after.failed - before_step_.failed;
-        say(fmt::format("   requests: {} of {} failed", failed, requests));
+        stage_.say(fmt::format("   requests: {} of {} failed", failed, requests));
         const Texts status = GV_TRY(show_status());
         steps_[name] = {{"known_ms", to_ms(known)},
                         {"requests", requests},
@@ -286,25 +285,26 @@ private:
     /// Prints and returns the headlines of `grapevine status` on the host of the caller.
     Attempt<Texts> show_status() {
         const Connection first = cluster_.connection(0).value();
-        Remote remote(first, plain_console_);
+        Remote remote(first, stage_.console());
         const json::value report = GV_TRY(report_on_daemon(remote));
         std::string_view label = "status:";
-        for (const std::string& line : report_headlines(report, paint_)) {
-            say(fmt::format("   {:<10}{}", std::exchange(label, ""), line));
+        for (const std::string& line : report_headlines(report, stage_.paint())) {
+            stage_.say(fmt::format("   {:<10}{}", std::exchange(label, ""), line));
         }
         return report_headlines(report, Paint(false));
     }
 
     Attempt<CallerState> await_open_requests() {
         const std::uint64_t begun = caller_->state().begun;
-        GV_TRY_VOID(wait("a request did not end", [&] { return caller_->state().ended >= begun; }));
+        GV_TRY_VOID(
+            stage_.wait("a request did not end", [&] { return caller_->state().ended >= begun; }));
         return caller_->state();
     }
 
     /// Returns the time from `since` until an answer of DNS lacked the server.
     Attempt<Duration> until_unlisted(const DemoServer& server, Instant since) {
         CallerState seen;
-        GV_TRY_VOID(wait("DNS did not drop " + server.id(), [&] {
+        GV_TRY_VOID(stage_.wait("DNS did not drop " + server.id(), [&] {
             seen = caller_->state();
             return seen.listed_at > since && std::ranges::count(seen.listed, server.port()) == 0;
         }));
@@ -312,46 +312,14 @@ private:
     }
 
     Attempt<void> until_called(DemoServer& server, const std::string& version) {
-        GV_TRY_VOID(wait(server.id() + " did not start", [&] { return server.is_serving(); }));
-        return wait("the caller did not find " + server.id(), [&] {
+        GV_TRY_VOID(
+            stage_.wait(server.id() + " did not start", [&] { return server.is_serving(); }));
+        return stage_.wait("the caller did not find " + server.id(), [&] {
             CallerState seen = caller_->state();
             return std::ranges::count(seen.listed, server.port()) > 0 &&
                    seen.pages[server.port()] == version;
         });
     }
-
-    Attempt<void> until_ready(std::size_t index) {
-        return wait(cluster_.name(index) + " did not start",
-                    [&] { return cluster_.is_ready(index); });
-    }
-
-    Attempt<void> wait(const std::string& complaint,
-                       const std::function<Attempt<bool>()>& is_true) {
-        const Instant until = traffic_.now() + kDemoWaitMax;
-        while (traffic_.now() < until) {
-            if (GV_TRY(is_true())) return {};
-            GV_TRY_VOID(pass(kMeasureInterval));
-        }
-        return fail(ExitCode::failed, fmt::format("{} within {} s", complaint, kDemoWaitMax / 1s),
-                    "is the host very busy? try again with --profile lan");
-    }
-
-    /// Lets time pass. Fails if the demo cannot continue.
-    Attempt<void> pass(Duration duration) {
-        const Instant begun = traffic_.now();
-        while (traffic_.now() - begun < duration) {
-            if (g_signal != 0) {
-                return fail(ExitCode::failed,
-                            fmt::format("ended by {} before the last step",
-                                        g_signal == SIGINT ? "Ctrl-C" : "a signal"));
-            }
-            GV_TRY_VOID(cluster_.check());
-            std::this_thread::sleep_for(std::min<Duration>(duration, 100ms));
-        }
-        return {};
-    }
-
-    void say(const std::string& line) { out_ << line << "\n" << std::flush; }
 
     [[nodiscard]] const std::string& host_of(const DemoServer& server) const {
         return cluster_.name(server.host());
@@ -366,32 +334,10 @@ private:
         return found;
     }
 
-    [[nodiscard]] bool is_converged() const {
-        const auto sightings = traffic_.sightings();
-        return std::ranges::all_of(sightings, [](const auto& row) {
-            return std::ranges::all_of(
-                row, [](const Sighting& sighting) { return sighting.status == "alive"; });
-        });
-    }
-
-    /// When each survivor declared the victim dead.
-    [[nodiscard]] std::vector<Instant> sightings_of_death() const {
-        std::vector<Instant> times;
-        const auto sightings = traffic_.sightings();
-        for (std::size_t observer = 0; observer < sightings.size(); ++observer) {
-            const Sighting& sighting = sightings[observer][victim_];
-            if (observer != victim_ && sighting.status == "dead") times.push_back(sighting.since);
-        }
-        return times;
-    }
-
     const Demo& demo_;
-    std::ostream& out_;
-    Paint paint_;
-    /// Without the user's variables, which may name another daemon.
-    const Console plain_console_{out_, demo_.console.err, demo_.console.in, {}};
     DemoCluster& cluster_;
     DemoTraffic traffic_;
+    DemoStage stage_;
     std::size_t victim_;  ///< The host that falls silent.
     std::deque<DemoServer> servers_;
     std::optional<DemoCaller> caller_;
@@ -404,7 +350,7 @@ private:
 };
 
 Attempt<void> Demo::run() {
-    catch_signals();
+    DemoStage::catch_signals();
     const auto cluster = GV_TRY(DemoCluster::make(to_size(*members), *profile));
     Story story(*this, *cluster);
     const auto told = story.tell();
@@ -429,7 +375,7 @@ struct DemoServe : Command {
 
 void add_demo(Commands& commands) {
     Commands demo = commands.add<Demo>(
-        "demo", "Show a web service through a crash, a silent host and a deploy.", R"(Examples:
+        "demo", "Show gossip, messages, keys and a web service on this machine.", R"(Examples:
   grapevine demo                                   until Ctrl-C
   grapevine demo --members 8 --profile lan
   grapevine demo --seconds 0 --json 2>/dev/null    numbers for a script)");
