@@ -75,9 +75,9 @@ void add_lab_run(Commands& lab);
 void add_lab_detectors(Commands& lab);
 
 void add_lab(Commands& commands) {
-    Commands lab = commands.add<Ui>(
-        "lab", "Open the gossip simulator in a browser, or run one of the commands below.",
-        R"(Examples:
+    Commands lab =
+        commands.add<Ui>("lab", "Open the gossip simulator in a browser, or run an experiment.",
+                         R"(Examples:
   grapevine lab                                    opens the lab in a browser
   grapevine lab --print                            prints its link
   grapevine lab run 'experiment=rumor&members=1000&k=2'
@@ -85,7 +85,7 @@ void add_lab(Commands& commands) {
 
 The daemon serves the page. With a packaged daemon, experiments run in the browser; with a build
 without WebAssembly, they run in the daemon. The two subcommands need no daemon.)",
-        "/lab");
+                         "/lab");
     add_lab_run(lab);
     add_lab_detectors(lab);
 }
