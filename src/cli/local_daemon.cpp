@@ -163,4 +163,18 @@ LocalDaemon find_local_daemon(const Console& console, const std::filesystem::pat
     return found;
 }
 
+bool is_daemon_set_up(const Console& console) {
+    // A folder that we may not enter can hold the file.
+    const auto may_exist = [](const std::string& file) {
+        return ::access(file.c_str(), F_OK) == 0 || errno == EACCES;
+    };
+    const auto has_files = [&](const daemon::ConfigSources& owner) {
+        return may_exist(daemon::default_config_file(owner)) ||
+               may_exist(daemon::default_state_folder(owner) + "/state.db");
+    };
+    daemon::ConfigSources sources = daemon::sources_of_process();
+    sources.environment = console.environment;
+    return has_files(sources) || has_files(of_system(sources)) || may_exist(kSystemSocket);
+}
+
 }  // namespace grapevine::cli

@@ -28,4 +28,8 @@ struct LocalDaemon {
 /// GRAPEVINE_CONFIG. Then no other daemon's folder, socket or token is considered.
 LocalDaemon find_local_daemon(const Console& console, const std::filesystem::path& beside);
 
+/// Whether this user or the system has a daemon's configuration, state or socket in the default
+/// place. The daemon need not run.
+bool is_daemon_set_up(const Console& console);
+
 }  // namespace grapevine::cli

@@ -7,7 +7,8 @@
 #include <utility>
 
 #include "base/nearest.hpp"
-#include "cli/command.hpp"
+#include "cli/daemon_command.hpp"
+#include "cli/demo/living_demo.hpp"
 #include "cli/help.hpp"
 #include "cli/manual.hpp"
 #include "cli/pointers.hpp"
@@ -38,6 +39,7 @@ constexpr std::string_view kEnvironment = R"(Variables that the commands read (f
   GRAPEVINE_OVERLAY      the overlay
   GRAPEVINE_CA           PEM file of trusted certificate authorities for https
   GRAPEVINE_SCENARIOS    folder of scenarios for `grapevine sim`
+  TMPDIR                 where the demo runs, and where commands look for it
   NO_COLOR               set to anything: no colours
 
 The variables of `grapevine agent` are in docs/reference/configuration.md.
@@ -194,7 +196,7 @@ class Program {
 public:
     explicit Program(Console& console)
         : console_(console),
-          root_("Grapevine is service discovery and failure detection without servers.",
+          root_("Grapevine is a gossip daemon for messages, shared state and service discovery.",
                 "grapevine") {
         root_.set_help_flag("-h,--help", "Show this help.");
         root_.set_version_flag("--version", "grapevine " GRAPEVINE_VERSION, "Show the version.");
@@ -241,6 +243,8 @@ public:
         const auto command = all_.find(&selected(root_));
         if (command == all_.end()) return show(help_of(root_));
         GV_TRY_VOID(check_no_early_flags(selected(root_)));
+        if (auto* const asking = dynamic_cast<DaemonCommand*>(command->second.get()))
+            use_living_demo(path_of(selected(root_)), console_, asking->connection);
         return std::move(command->second);
     }
 

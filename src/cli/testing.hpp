@@ -84,13 +84,14 @@ struct Ended {
     std::string err;
 };
 
-/// Runs a command. Its home folder does not exist, so it never finds a token of the user.
+/// Runs a command. Its folders do not exist, so it never finds a token or a demo of the user.
 inline Ended run_command(const std::vector<std::string>& arguments, const std::string& input = {},
                          std::map<std::string, std::string> environment = {}) {
     std::ostringstream out;
     std::ostringstream err;
     std::istringstream in(input);
     environment.emplace("HOME", "/nonexistent");
+    environment.emplace("TMPDIR", "/nonexistent");
     Console console{out, err, in, std::move(environment), false, false, false};
     const int code = run(arguments, console);
     return {code, out.str(), err.str()};

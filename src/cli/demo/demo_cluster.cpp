@@ -46,7 +46,7 @@ std::string describe(const runtime::ExitStatus& status) {
 
 Attempt<std::unique_ptr<DemoCluster>> DemoCluster::make(std::size_t members,
                                                         const std::string& profile) {
-    auto folder = GV_TRY(attempt(runtime::TemporaryDirectory::make("grapevine-demo")));
+    auto folder = GV_TRY(attempt(runtime::TemporaryDirectory::make(kDemoFolderPrefix)));
     std::error_code error;
     const fs::path program = fs::read_symlink("/proc/self/exe", error);
     if (error) {

@@ -18,6 +18,10 @@ namespace grapevine::cli {
 
 /// The overlay that the daemons of the demo are in.
 inline constexpr std::string_view kDemoOverlay = "demo";
+/// How other commands find a demo: its folder's name begins with this, and has the token of the
+/// first daemon in that file.
+inline constexpr std::string_view kDemoFolderPrefix = "grapevine-demo";
+inline constexpr std::string_view kDemoTokenFile = "d1/state/token";
 
 /// The processes of the demo: daemons of this program on loopback, each with its own state folder
 /// in one temporary folder. The destructor ends the processes and removes the folder.
