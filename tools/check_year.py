@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 FIXED_SEED = 1
-# A few new years in a hundred have some such requests, for the reasons in docs/internals/judge.md.
+# A few new years in a hundred have some such requests, for the reasons in tests/judge.md.
 # They would fail a change that has nothing to do with them.
 WARNINGS_IN_NEW_YEARS = ("harmed", "misrouted")
 

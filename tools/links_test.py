@@ -16,7 +16,7 @@ EXEMPT = ("tests/golden/", "tools/links_test.py")
 
 _BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 _LINK = re.compile(r'(?:\]\(|<img src=")([^\s)"]+)')
-_MENTION = re.compile(r"(?<![\w/.-])(?:docs|packaging|clients|bench)/[\w/-]+\.md(?:#[\w-]+)?")
+_MENTION = re.compile(r"(?<![\w/.-])(?:docs|packaging|clients|bench|tests)/[\w/-]+\.md(?:#[\w-]+)?")
 
 
 def texts(root: Path) -> Iterator[tuple[Path, str]]:

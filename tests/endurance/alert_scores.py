@@ -1,4 +1,4 @@
-"""The scores `missed` and `needless`, by the rules of docs/internals/judge.md."""
+"""The scores `missed` and `needless`, by the rules of tests/judge.md."""
 
 import collections
 import itertools

@@ -1,4 +1,4 @@
-"""The scores `harmed` and `misrouted`, by the rules of docs/internals/judge.md."""
+"""The scores `harmed` and `misrouted`, by the rules of tests/judge.md."""
 
 import collections
 import math

@@ -1,6 +1,6 @@
 """Real daemons keep data, route requests and page as promised while random faults overlap.
 
-docs/internals/judge.md explains the scores. A seed repeats the faults, but not their exact timing.
+tests/judge.md explains the scores. A seed repeats the faults, but not their exact timing.
 It takes root. A bad run keeps its folder, with the logs and the journal.
 """
 

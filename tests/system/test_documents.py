@@ -62,9 +62,9 @@ INSTEAD = (
             r"grep -F '\1' ~/grapevine/dev"),
     Instead("docs/internals/site.md", r"rsync -r (\S+)/ .*", "there is no such host",
             r"grep -F '\1' ~/grapevine/web/package.json"),
-    Instead("docs/guide/maelstrom.md", r"maelstrom test -w ([\w-]+)", "Maelstrom is not ours",
+    Instead("tests/maelstrom/README.md", r"maelstrom test -w ([\w-]+)", "Maelstrom is not ours",
             r"build/dev/grapevine-maelstrom --mode direct"),
-    Instead("docs/guide/maelstrom.md", r"(\S+ simulate)(.*)",
+    Instead("tests/maelstrom/README.md", r"(\S+ simulate)(.*)",
             "five runs in three modes are for a release build", r"\1 --seeds 1 --mode gathered\2"),
     Instead("packaging/README.md", r"sudo grapevine (.*)", _INSTALLS, r"grapevine \1 --help"),
     Instead("packaging/README.md", r"sudo \S+/(\w+\.sh)", _INSTALLS,
@@ -125,7 +125,7 @@ BEFORE = {
 
 
 # What these pages run beside the program; ctest builds it, and who has the program alone has not.
-NEEDS = {"docs/guide/maelstrom.md": "grapevine-maelstrom",
+NEEDS = {"tests/maelstrom/README.md": "grapevine-maelstrom",
          "docs/tutorial/use-the-library.md": "example_rumor"}
 
 # From this heading on, another test follows the page.
@@ -142,6 +142,7 @@ ELSEWHERE_FROM = {
 
 def pages() -> list[str]:
     found = [CHECKOUT / "README.md", CHECKOUT / "CONTRIBUTING.md", CHECKOUT / "packaging/README.md",
+             CHECKOUT / "tests/maelstrom/README.md", *sorted(CHECKOUT.glob("tests/*.md")),
              *sorted((CHECKOUT / "docs").rglob("*.md"))]
     return [str(path.relative_to(CHECKOUT)) for path in found]
 

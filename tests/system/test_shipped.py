@@ -1,4 +1,4 @@
-"""docs/internals/shipped.md has a row for each file that we ship, and its tests exist."""
+"""tests/shipped.md has a row for each file that we ship, and its tests exist."""
 
 import fnmatch
 import re
@@ -7,7 +7,7 @@ import unittest
 
 from pages import CHECKOUT
 
-PAGE = "docs/internals/shipped.md"
+PAGE = "tests/shipped.md"
 FOLDERS = ("examples/", "packaging/")
 
 
