@@ -269,16 +269,23 @@ class Run(unittest.TestCase):
 
 
 class Pages(unittest.TestCase):
-    """test_documents.py reads them only as far as they need no Java."""
+    """test_documents.py reads the page only as far as it needs no Java."""
 
-    def read(self, page: str) -> None:
-        Reader(page, (CHECKOUT / page).read_text(), None, patience=PATIENCE).read()
+    PAGE = "docs/tutorial/pipeline.md"
+
+    def setUp(self) -> None:
+        text = (CHECKOUT / self.PAGE).read_text()
+        self.steps, self.rest = text.split("## Run it with one command")
+
+    def read(self, text: str) -> None:
+        Reader(self.PAGE, text, None, patience=PATIENCE).read()
 
     def test_the_tutorial(self) -> None:
-        self.read("docs/tutorial/pipeline.md")
+        self.read(self.steps)
 
     def test_the_guide_with_two_hosts(self) -> None:
-        self.read("docs/guide/pipeline.md")
+        # The empty lines keep the line numbers of a failure right.
+        self.read("\n" * self.steps.count("\n") + self.rest)
 
 
 if __name__ == "__main__":

@@ -131,7 +131,7 @@ NEEDS = {"tests/maelstrom/README.md": "grapevine-maelstrom",
 # From this heading on, another test follows the page.
 ELSEWHERE_FROM = {
     # They need Java: tests/pipeline.
-    "docs/tutorial/pipeline.md": "## 4. ZooKeeper", "docs/guide/pipeline.md": "## Run it",
+    "docs/tutorial/pipeline.md": "## 4. ZooKeeper",
     # It needs the original daemon and traffic: test_migration.py.
     "docs/guide/gossiperl.md": "## Before you begin",
     # They need systemd: tests/packaging/test_setup.py and test_deploys.py.
