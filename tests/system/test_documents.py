@@ -29,7 +29,7 @@ import time
 from daemons import BINARY
 from hosts import Network
 from pages import CHECKOUT
-from reading import Before, Instead, Reader, Wrong
+from reading import PATIENCE_SECONDS, Before, Instead, Reader, Wrong
 from spans import Commands
 
 SKIPPED = 77
@@ -43,6 +43,13 @@ _INSTALLS = "./dev test install does it, on a system with an init"
 INSTEAD = (
     Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/peers/run .*)", _MEASURES,
             r"accepts \1"),
+    Instead("README.md", r"\./dev run", "the program is built; the next lines need its demo",
+            "grapevine demo &> ~/demo.log & "
+            "while kill -0 $! && ! grep -s 'until Ctrl-C' ~/demo.log; do sleep 0.2; done; "
+            "cat ~/demo.log; kill -0 $!"),
+    Instead(".*", r"(\./examples/\S+).*# .*tested by \./dev test ([\w-]+)$",
+            "the step that the line names runs it",
+            r"test -x \1 && ./dev help | grep -E '^ +\2  '"),
     Instead(".*", r"\./dev (\w+)", _BUILDS, r"./dev help | grep '^  \1 '"),
     Instead(".*", r"cmake --preset (\w+) && cmake --build --preset \1", _BUILDS,
             r"""jq -e '.buildPresets[] | select(.name == "\1")' CMakePresets.json"""),
@@ -80,7 +87,7 @@ INSTEAD = (
     Instead("docs/guide/containers.md", r"docker run .*--label (\S+) --label (\S+)",
             "./dev test containers does it, with an engine",
             r"grep -F '\1' ~/grapevine/tests/containers/test_engines.py"),
-    Instead("docs/guide/datacenters.md", r"GRAPEVINE_BINARY=\S+ (\S+/demo\.py)",
+    Instead("docs/(guide/datacenters|origins).md", r"GRAPEVINE_BINARY=\S+ (\S+/demo\.py)",
             "test_datacenters.py runs it", r"test -x \1"),
     Instead("docs/guide/load-balancers.md", r"\./examples/haproxy/demo\.py",
             "test_render_examples.py runs it", r"test -x \g<0>"),
@@ -128,6 +135,9 @@ BEFORE = {
 NEEDS = {"tests/maelstrom/README.md": "grapevine-maelstrom",
          "docs/tutorial/use-the-library.md": "example_rumor"}
 
+# Seconds for one command. The whole demo is one, and a busy machine slows each of its scenes.
+PATIENCE = {"README.md": 5 * PATIENCE_SECONDS}
+
 # From this heading on, another test follows the page.
 ELSEWHERE_FROM = {
     # They need Java: tests/pipeline.
@@ -135,7 +145,7 @@ ELSEWHERE_FROM = {
     # It needs the original daemon and traffic: test_migration.py.
     "docs/guide/gossiperl.md": "## Before you begin",
     # They need systemd: tests/packaging/test_setup.py and test_deploys.py.
-    "README.md": "## Find a service",
+    "README.md": "## On real hosts",
     "docs/tutorial/first-service.md": "## 1. Install the package",
 }
 
@@ -157,7 +167,7 @@ def read(page: str, commands: Commands) -> tuple[list[str], set[Instead]]:
     wrong = commands.wrong_spans(page, text)
     if page in ELSEWHERE_FROM:
         text = text[:text.index(ELSEWHERE_FROM[page])]
-    reader = Reader(page, text, BEFORE.get(page), INSTEAD)
+    reader = Reader(page, text, BEFORE.get(page), INSTEAD, PATIENCE.get(page, PATIENCE_SECONDS))
     try:
         reader.read()
     except Wrong as failure:
