@@ -44,7 +44,7 @@ INSTEAD = (
     Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/peers/run .*)", _MEASURES,
             r"accepts \1"),
     Instead("README.md", r"\./dev run", "the program is built; the next lines need its demo",
-            "grapevine demo &> ~/demo.log & "
+            "build/dev/grapevine demo &> ~/demo.log & "
             "while kill -0 $! && ! grep -s 'until Ctrl-C' ~/demo.log; do sleep 0.2; done; "
             "cat ~/demo.log; kill -0 $!"),
     Instead(".*", r"(\./examples/\S+).*# .*tested by \./dev test ([\w-]+)$",
