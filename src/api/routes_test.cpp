@@ -102,6 +102,7 @@ const std::vector<Example> kExamples = {
     {"openSession", "/v1/overlays/a/sessions", ""},
     {"putSubscription", "/v1/overlays/a/sessions/ID/subscriptions/1", R"({"topics":["t"]})"},
     {"putLookup", "/v1/overlays/a/sessions/ID/lookups/1", R"({"name":"db"})"},
+    {"putFollowedKeys", "/v1/overlays/a/sessions/ID/keys/1", R"({"prefix":"c"})"},
     {"putRegistration", "/v1/overlays/a/sessions/ID/registrations/1", R"({"name":"web"})"},
     {"putHandler", "/v1/overlays/a/sessions/ID/handlers/1", R"({"name":"disk"})"},
     {"erasePart", "/v1/overlays/a/sessions/ID/parts/1", ""},

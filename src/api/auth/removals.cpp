@@ -25,6 +25,7 @@ std::span<const Removal> removals() {
         Removal{"openSession", nothing},
         Removal{"putSubscription", nothing},
         Removal{"putLookup", nothing},
+        Removal{"putFollowedKeys", nothing},
         Removal{"putHandler", nothing},
         Removal{"runSql", nothing},
         Removal{"confirmService", nothing},

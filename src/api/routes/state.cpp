@@ -228,7 +228,8 @@ void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
     to.add_if(is_value && entry.expires_at_ms != 0, "expires_at_ms", entry.expires_at_ms,
               {"Since 1970. Absent: the value does not expire."});
     to.add_if(entry.type == StateType::counter, "count", entry.count);
-    to.add_if(is_set, "elements", entry.elements, {"Sorted; at most 1024 of them."});
+    to.add_if(is_set, "elements", entry.elements,
+              {"Sorted; at most 1024 of them, except in followed keys."});
     to.add_if(is_set, "element_count", entry.element_count);
 }
 

@@ -3,6 +3,7 @@
 #include "api/asking.hpp"
 #include "api/audit/audited_calls.hpp"
 #include "api/sessions/session.hpp"
+#include "api/sessions/session_keys.hpp"
 #include "api/sessions/session_lookup.hpp"
 #include "api/sessions/session_subscription.hpp"
 
@@ -49,6 +50,16 @@ void add_fields(BodyFields& from, HandlerBody& body) {
     from.add("name", body.name, {.about = "Of the queries to answer.", .example = R"("disk")"});
 }
 
+struct FollowBody {
+    std::string prefix;
+};
+void add_fields(BodyFields& from, FollowBody& body) {
+    from.name("FollowBody");
+    from.add("prefix", body.prefix,
+             {.about = "Of the keys; may be empty.", .example = R"("flags/")"});
+    from.check(check_size("prefix", body.prefix.size(), kTokenKeyPrefixBytesMax));
+}
+
 struct SubscriptionStart {
     std::string cursor;
 };
@@ -75,8 +86,12 @@ void add_fields(AnswerFields& to, const SessionNotice& notice) {
 }
 
 boost::json::object session_item_schema(Schemas& schemas) {
-    boost::json::array kinds{schema_of_answer<SessionNotice>(schemas), stream_item_schema(schemas),
-                             position_item_schema(schemas), instances_item_schema(schemas)};
+    boost::json::array kinds{schema_of_answer<SessionNotice>(schemas),
+                             stream_item_schema(schemas),
+                             position_item_schema(schemas),
+                             instances_item_schema(schemas),
+                             keys_item_schema(schemas),
+                             stale_item_schema(schemas)};
     return schemas.add("SessionItem", {{"oneOf", std::move(kinds)}});
 }
 
@@ -147,6 +162,21 @@ Outcome<void> put_lookup(Service& service, const Call& call) {
     const std::string& name = call.path_value("part");
     session->put(name, std::make_shared<SessionLookup>(service.control(), std::move(services),
                                                        *session, name, std::move(wanted)));
+    return {};
+}
+
+Outcome<void> put_followed_keys(Service& service, const Call& call) {
+    auto body = GV_TRY(decode<FollowBody>(call.request.body));
+    // The log does not report all changes of these.
+    if (body.prefix.starts_with(".grapevine/")) {
+        return refuse(Refusal::Code::invalid, "the daemon's own keys cannot be followed",
+                      "choose another prefix", "prefix");
+    }
+    const auto session = GV_TRY(session_with_room(service, call));
+    auto services = GV_TRY(service.control().services(session->overlay()));
+    const std::string& name = call.path_value("part");
+    session->put(name, std::make_shared<SessionKeys>(service.control(), std::move(services),
+                                                     *session, name, std::move(body.prefix)));
     return {};
 }
 
@@ -276,6 +306,11 @@ Routes session_routes() {
             .about("Follow the available instances of a service in a session",
                    "First all of them, then the differences.")
             .takes<SessionLookup::Wanted>(),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/keys/{part}", "putFollowedKeys",
+              Access::read, handle_put_part<put_followed_keys>)
+            .about("Follow the keys below a prefix of the shared map in a session",
+                   "First all of them, then the differences.")
+            .takes<FollowBody>(),
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/registrations/{part}",
               "putRegistration", Access::publish, handle_put_registration)
             .about("Register an instance that a session holds",

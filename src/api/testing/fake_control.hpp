@@ -151,7 +151,9 @@ public:
         entry.writer = MemberId(0xaa);
         return entry;
     }
-    void list_state(const control::ListState&, control::Reply<control::StatePage> reply) override {
+    void list_state(const control::ListState& wanted,
+                    control::Reply<control::StatePage> reply) override {
+        if (wanted.after == "color") return reply(control::StatePage());
         reply(control::StatePage{{*state("", "")}, "color"});
     }
     Outcome<control::StateEntryView> put_state(const control::PutState&) override {

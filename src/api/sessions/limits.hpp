@@ -1,0 +1,14 @@
+#pragma once
+
+#include <cstddef>
+
+namespace grapevine {
+
+/// Keys below a prefix that a session follows. The daemon keeps the name of each for each follower.
+/// At the limit: the follower gets an error, and no changes until there are fewer keys.
+inline constexpr std::size_t kFollowedKeysMax = 10'000;
+/// Their entries as JSON. They are one item, so this is half of `kSocketUnsentBytesMax`.
+/// At the limit: the same.
+inline constexpr std::size_t kFollowedBytesMax = std::size_t{4} * 1024 * 1024;
+
+}  // namespace grapevine
