@@ -1,6 +1,7 @@
 #include <boost/json/serialize.hpp>
 #include <filesystem>
 #include <fstream>
+#include <map>
 
 #include "base/limits.hpp"
 #include "cli/daemon_command.hpp"
@@ -14,6 +15,55 @@ namespace grapevine::cli {
 namespace {
 
 constexpr std::size_t kPageEntries = 500;
+
+bool is_cut_set(const json::value& entry) {
+    return number_at(entry, "element_count") > std::ssize(items_at(entry, "elements"));
+}
+
+void warn_if_cut(const Console& console, const json::value& entry) {
+    if (!is_cut_set(entry)) return;
+    console.err << fmt::format(
+        "only {} of the {} elements of '{}' are shown; 'grapevine state get' prints all\n",
+        items_at(entry, "elements").size(), number_at(entry, "element_count"),
+        safe_text(text_at(entry, "key")));
+}
+
+/// Calls `each` with an entry, and with each further page of its set. Fails as "not found" if the
+/// set is deleted meanwhile.
+Attempt<void> for_each_page(Remote& remote, json::value entry,
+                            const std::function<void(const json::value&)>& each) {
+    if (!is_cut_set(entry)) {
+        each(entry);
+        return {};
+    }
+    std::string last;
+    while (!items_at(entry, "elements").empty()) {
+        const std::size_t count = items_at(entry, "elements").size();
+        if (text_of(items_at(entry, "elements").back()) <= last) {
+            return fail(ExitCode::failed, "the daemon lists only a part of a large set",
+                        "restart it with this version");
+        }
+        last = text_of(items_at(entry, "elements").back());
+        entry.as_object()["element_count"] = count;
+        each(entry);
+        std::string path = "/state/" + percent_encoded(text_at(entry, "key"));
+        add_query(path, "elements_after", last);
+        entry = GV_TRY(remote.get(path));
+    }
+    if (text_at(entry, "type") == "set") return {};
+    return fail(ExitCode::not_found, "the set was replaced while it was read", "read it again");
+}
+
+Attempt<json::value> with_all_elements(Remote& remote, json::value entry) {
+    if (!is_cut_set(entry)) return entry;
+    json::array all;
+    GV_TRY_VOID(for_each_page(remote, entry, [&](const json::value& page) {
+        for (const json::value& element : items_at(page, "elements")) all.push_back(element);
+    }));
+    entry.as_object()["element_count"] = all.size();
+    entry.as_object()["elements"] = std::move(all);
+    return entry;
+}
 
 /// The value of an entry, in one line.
 std::string entry_text(const json::value& entry) {
@@ -55,9 +105,11 @@ struct StateGet : StateCommand {
     using StateCommand::StateCommand;
 
     Attempt<void> run() override {
-        return print(GV_TRY(remote.get(path())), [&](const json::value& entry, auto&) {
-            return console.as_output(entry_text(entry)) + "\n";
-        });
+        const json::value first = GV_TRY(remote.get(path()));
+        return print(GV_TRY(with_all_elements(remote, first)),
+                     [&](const json::value& entry, auto&) {
+                         return console.as_output(entry_text(entry)) + "\n";
+                     });
     }
 };
 
@@ -103,9 +155,11 @@ struct StateChange : StateCommand {
     using StateCommand::StateCommand;
 
     Attempt<void> send(const json::object& change) {
-        return print(
-            GV_TRY(remote.send("PUT", path(), change)),
-            [](const json::value& entry, auto&) { return safe_text(entry_text(entry)) + "\n"; });
+        const json::value changed = GV_TRY(remote.send("PUT", path(), change));
+        warn_if_cut(console, changed);
+        return print(changed, [](const json::value& entry, auto&) {
+            return safe_text(entry_text(entry)) + "\n";
+        });
     }
 };
 
@@ -150,7 +204,11 @@ struct StatePrefixCommand : OverlayCommand {
         add_query(path, "prefix", *prefix);
         for (std::string next = path;;) {
             const json::value page = GV_TRY(remote.get(next));
-            for (const json::value& entry : items_at(page, "entries")) GV_TRY_VOID(each(entry));
+            for (const json::value& entry : items_at(page, "entries")) {
+                Attempt<void> taken = each(entry);
+                // A large set can be deleted between its pages.
+                if (!taken && taken.error().code != ExitCode::not_found) return taken;
+            }
             if (value_at(page, "next").is_null()) return {};
             next = path;
             add_query(next, "after", text_at(page, "next"));
@@ -163,10 +221,12 @@ struct StateList : StatePrefixCommand {
 
     Attempt<void> run() override {
         json::array all;
-        GV_TRY_VOID(for_each_entry([&](const json::value& entry) {
-            all.push_back(entry);
-            return Attempt<void>();
-        }));
+        const auto add = [&](const json::value& entry) -> Attempt<void> {
+            // The table shows only the start of each value.
+            all.push_back(*is_json ? GV_TRY(with_all_elements(remote, entry)) : entry);
+            return {};
+        };
+        GV_TRY_VOID(for_each_entry(add));
         return print(json::object{{"entries", std::move(all)}}, state_table);
     }
 };
@@ -175,40 +235,23 @@ struct StateDump : StatePrefixCommand {
     using StatePrefixCommand::StatePrefixCommand;
 
     Attempt<void> run() override {
-        return for_each_entry([&](const json::value& entry) { return print_entry(entry); });
-    }
-
-private:
-    /// A large set takes several lines, each of which is complete in itself.
-    Attempt<void> print_entry(json::value entry) {
-        if (number_at(entry, "element_count") <= std::ssize(items_at(entry, "elements"))) {
-            console.out << json_line(json::serialize(entry));
-            return {};
-        }
-        std::string last;
-        while (!items_at(entry, "elements").empty()) {
-            const std::size_t count = items_at(entry, "elements").size();
-            if (text_of(items_at(entry, "elements").back()) <= last) {
-                return fail(ExitCode::failed, "the daemon lists only a part of a large set",
-                            "restart it with this version");
-            }
-            last = text_of(items_at(entry, "elements").back());
-            entry.as_object()["element_count"] = count;
-            console.out << json_line(json::serialize(entry));
-            std::string path = "/state/" + percent_encoded(text_at(entry, "key"));
-            add_query(path, "elements_after", last);
-            auto rest = remote.get(path);
-            if (!rest && rest.error().code == ExitCode::not_found) break;  // Deleted meanwhile.
-            entry = GV_TRY(std::move(rest));
-        }
-        return {};
+        // A large set takes several lines, each of which is complete in itself.
+        const auto print_page = [this](const json::value& page) {
+            console.out << json_line(json::serialize(page));
+        };
+        return for_each_entry(
+            [&](const json::value& entry) { return for_each_page(remote, entry, print_page); });
     }
 };
 
 struct StateWatch : StatePrefixCommand {
     using StatePrefixCommand::StatePrefixCommand;
 
+    Flag with_present{this, "--present",
+                      "Begin with the present values, and catch up after a restart of the daemon."};
+
     Attempt<void> run() override {
+        if (*with_present) return follow_keys();
         GV_TRY_VOID(remote.follow({
             .path =
                 [this](const std::string& cursor) {
@@ -220,7 +263,7 @@ struct StateWatch : StatePrefixCommand {
                 },
             .take =
                 [this](const ServerEvent& event) {
-                    console.out << (*is_json ? json_line(event.data) : line_of_change(event));
+                    show(event);
                     return true;
                 },
         }));
@@ -228,6 +271,68 @@ struct StateWatch : StatePrefixCommand {
     }
 
 private:
+    Attempt<void> follow_keys() {
+        const auto put = [this](const std::string& session) -> Attempt<void> {
+            const std::string path = fmt::format("/sessions/{}/keys/all", percent_encoded(session));
+            const auto sent = remote.send("PUT", path, json::object{{"prefix", *prefix}});
+            if (sent) return {};
+            if (!sent.error().is_unknown_route()) return std::unexpected(sent.error());
+            return fail(ExitCode::failed, "the daemon is too old to follow keys",
+                        "upgrade and restart it, or leave out --present");
+        };
+        Attempt<void> result;
+        const auto take = [&](const ServerEvent& event) {
+            const json::value item = json_or_null(event.data);
+            if (event.kind == "keys") take_keys(item);
+            if (event.kind == "stale") result = take_problem(value_at(item, "problem"));
+            return result.has_value();
+        };
+        GV_TRY_VOID(
+            remote.follow({.path = [](const std::string&) { return std::string("/sessions"); },
+                           .take = take,
+                           .put_parts = put}));
+        return result;
+    }
+
+    Attempt<void> take_problem(const json::value& problem) {
+        if (!has_begun_ && number_at(problem, "status") != 503)
+            return fail(ExitCode::failed, text_at(problem, "detail"), text_at(problem, "cure"));
+        console.err << fmt::format("the keys are stale: {}; {}\n",
+                                   safe_text(text_at(problem, "detail")),
+                                   safe_text(text_at(problem, "cure")))
+                    << std::flush;
+        return {};
+    }
+
+    /// Prints what differs from the lines so far.
+    void take_keys(const json::value& item) {
+        has_begun_ = true;
+        std::map<std::string, json::value> news;  // Null: deleted.
+        if (truth_at(item, "is_whole")) {
+            for (const auto& [key, entry] : shown_) news[key] = nullptr;
+        }
+        for (const json::value& key : items_at(item, "removed")) news[text_of(key)] = nullptr;
+        for (const json::value& entry : items_at(item, "changed"))
+            news[text_at(entry, "key")] = entry;
+        for (const auto& [key, entry] : news) {
+            const bool is_new = std::exchange(shown_[key], entry) != entry;
+            if (entry.is_null()) shown_.erase(key);
+            if (!is_new) continue;
+            ServerEvent event;
+            event.kind = "state";
+            event.data = json::serialize(json::object{{"type", "state"},
+                                                      {"seen_at_ms", runtime::wall_now().unix_ms},
+                                                      {"key", key},
+                                                      {"entry", entry}});
+            show(event);
+        }
+    }
+
+    void show(const ServerEvent& event) {
+        console.out << (*is_json ? json_line(event.data) : line_of_change(event));
+        warn_if_cut(console, value_at(json_or_null(event.data), "entry"));
+    }
+
     [[nodiscard]] std::string line_of_change(const ServerEvent& event) const {
         const Paint paint = console.out_paint();
         if (event.kind == "state_reload" || event.kind == "missed") {
@@ -241,6 +346,9 @@ private:
             paint(Style::strong, safe_text(text_at(item, "key"))),
             entry.is_null() ? paint(Style::warning, "deleted") : safe_text(entry_text(entry)));
     }
+
+    std::map<std::string, json::value> shown_;  ///< The daemon limits it.
+    bool has_begun_ = false;
 };
 
 struct StateLoad : OverlayCommand {
@@ -338,7 +446,8 @@ void add_state(Commands& commands) {
   grapevine state list
   grapevine state list app/ --json)");
     family.add<StateWatch>("watch", "Print changes when they arrive.", R"(Examples:
-  grapevine state watch app/)");
+  grapevine state watch app/
+  grapevine state watch flags/ --present)");
     family.add<StateLoad>("load", "Write the entries of a dump.", R"(Examples:
   grapevine state load backup.json
 
