@@ -21,7 +21,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
         self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0}
-        self.is_old = False  # Makes the route `confirm` unknown, as it is to an older daemon.
+        self.is_old = False  # Makes the routes `confirm` and `keys` unknown, as to an old daemon.
         self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
         self.may_confirm.set()
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
@@ -72,6 +72,8 @@ class _Connection(socketserver.BaseRequestHandler):
             relay.may_confirm.wait()
             if relay.is_old:
                 data = data.replace(b"/confirm HTTP", b"/unknown HTTP")
+        if relay.is_old and data.startswith(b"PUT"):
+            data = data.replace(b"/keys/", b"/unknown/")
         daemon.sendall(data)
 
     def _intercept(self, data: bytes, answer: bytes) -> None:

@@ -3,8 +3,11 @@
 import contextlib
 import json
 import os
+import random
 import secrets
+import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -35,6 +38,10 @@ def expect(look: Callable[[], Any], expected: Any, seconds: float = PATIENCE_SEC
         if time.monotonic() >= deadline:
             raise Failure(f"expected {expected!r}, got {found!r:.1000}")
         time.sleep(0.03)
+
+
+def _key_path(key: str) -> str:
+    return f"state/{urllib.parse.quote(key, safe='')}"
 
 
 class World(contextlib.ExitStack):
@@ -114,6 +121,56 @@ class World(contextlib.ExitStack):
 
     def load(self, on: str, prefix: str, count: int) -> None:
         self.http(on, "state", "POST", {"values": {f"{prefix}{at}": "" for at in range(count)}})
+
+    def fill(self, on: str, prefix: str, count: int) -> None:
+        """Writes values of the largest size."""
+        for at in range(count):
+            self.http(on, _key_path(f"{prefix}{at}"), "PUT", {"value": "x" * 65536})
+
+    def large_set(self, on: str, key: str, count: int) -> str:
+        """Returns it as drivers describe it. Its elements must be escaped in a query."""
+        elements = [f"+& {at:05}" for at in range(count)]
+        for at in range(0, count, 1000):
+            self.http(on, _key_path(key), "PUT", {"elements_add": elements[at:][:1000]})
+        return ",".join(elements)
+
+    def churn(self, prefix: str, seed: int, restart: str = "") -> None:
+        """Changes keys on all daemons. The daemon `restart` is killed, and misses some changes."""
+        dice = random.Random(seed)
+        killed_at, started_at = dice.randrange(10, 40), dice.randrange(70, 90)
+        for step in range(100):
+            if restart and step in (killed_at, started_at):
+                (self.kill if step == killed_at else self.start)(restart)
+            on, number = dice.choice(sorted(self._runs)), dice.randrange(30)
+            path, text = _key_path(f"{prefix}{number}"), f"{number}-{seed}-{step}"
+            if dice.random() < 0.35:
+                self._delete(on, path)
+            else:
+                body = [{"value": text}, {"add": step + 1}, {"elements_add": [text]}][number % 3]
+                self.http(on, path, "PUT", body)
+
+    def stored(self, prefix: str) -> list[str]:
+        """The entries as drivers describe them, as soon as all daemons have the same."""
+        pages: list[Any] = []
+
+        def is_agreed() -> bool:
+            pages[:] = [self.http(on, f"state?prefix={prefix}") for on in self._runs]
+            return all("entries" in page and page == pages[0] for page in pages)
+
+        expect(is_agreed, True)
+        return [
+            each.get("value", "") + str(each.get("count", "")) + ",".join(each.get("elements", []))
+            for each in pages[0]["entries"]
+        ]
+
+    def lose_disk(self, name: str) -> None:
+        shutil.rmtree(self.root / name)
+
+    def silent_seed(self) -> str:
+        """The address of a port that answers nothing."""
+        port = self.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        port.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{port.getsockname()[1]}"
 
     def owners(self, on: str, service: str, count: int) -> list[str]:
         keys = (urllib.parse.quote(f"é{key}") for key in range(count))
@@ -229,6 +286,13 @@ class World(contextlib.ExitStack):
             raise Failure(f"the server has ended with {code}")
         if "cannot be confirmed" in server.errors():
             raise Failure("the daemon has not confirmed the drain")
+
+    def _delete(self, on: str, path: str) -> None:
+        try:
+            self.http(on, path, "DELETE")
+        except Failure as failure:
+            if "problem:not-found" not in str(failure):
+                raise
 
     def _connect(self, on: str) -> "contextlib.closing[HTTPConnection]":
         return contextlib.closing(HTTPConnection(self._runs[on]["http"], timeout=PATIENCE_SECONDS))

@@ -151,6 +151,10 @@ class Driver:
                 return sum([bool((await done(self.client.lookup(each))).pick()) for each in names])
             case "entries":
                 return len(await done(self.client.entries(**given)))
+            case "list":
+                return list(map(describe, await done(self.client.entries(**given))))
+            case "set_size":
+                return (await done(self.client.change_set(**given))).element_count
             case "ask":
                 result = await done(self.client.ask(**given))
                 answers = [f"{each.member}: {describe(each.payload)}" for each in result.answers]
@@ -180,13 +184,19 @@ class Driver:
     async def on_part(self, do: str, name: str, given: dict[str, Any]) -> Any:
         part: Any = self.parts.get(name)
         match do:
-            case "subscribe" | "register" | "lookup" | "serve":
+            case "subscribe" | "register" | "lookup" | "serve" | "follow":
                 if do == "serve":
                     given["answer"] = echo_later if IS_ASYNC else echo
                 topics = given.pop("topics", [])
                 self.parts[name] = await done(getattr(self.client, do)(*topics, **given))
             case "next":
                 return describe(await next_item(part))
+            case "text":
+                return part.text(given["key"], "none")
+            case "copy":
+                return list(map(describe, part.entries))
+            case "changes":
+                return list(map(describe, await done(part.changes())))
             case "tally":
                 return await tally(part, **given)
             case "cursor":

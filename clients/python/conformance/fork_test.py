@@ -82,6 +82,13 @@ class ForkTest(unittest.TestCase):
             entry = self.client.get(key)
             self.assertEqual(entry and entry.key, key)
 
+    def test_a_child_reads_the_present_value_of_a_followed_key(self) -> None:
+        self.other.put("flags/a", "old")
+        flags = self.client.follow("flags/")
+        with mock.patch("grapevine._keys.GRACE_SECONDS", DEADLINE_SECONDS):
+            with self.child(lambda: self.assertEqual(flags.text("flags/a"), "new")):
+                self.other.put("flags/a", "new")
+
     def test_each_process_gets_the_answers_to_its_own_requests(self) -> None:
         def work(fork: Callable[[], int]) -> None:
             self.read_own_key("a")

@@ -2,6 +2,7 @@
 
 from ._client import Client
 from ._errors import Closed, Error, NoAnswer, NoInstance, NotSent, Refused, Unavailable
+from ._keys import FollowedKeys
 from ._lookup import Lookup
 from ._queries import Handler
 from ._registration import Registration
@@ -36,6 +37,7 @@ __all__ = [
     "Entry",
     "Error",
     "Event",
+    "FollowedKeys",
     "Gap",
     "Handler",
     "Health",

@@ -9,6 +9,7 @@ from ._discovery import Settings
 from ._endings import failure_of
 from ._errors import Refused
 from ._http import Http, escape
+from ._keys import FollowedKeys
 from ._lookup import Lookup
 from ._queries import Handler
 from ._registration import Registration
@@ -30,6 +31,7 @@ from ._values import (
     read_record,
     to_base64,
 )
+from ._waiting import Deadline
 
 
 class Client:
@@ -170,8 +172,14 @@ class Client:
 
     def get(self, key: str) -> Entry | None:
         """A key of the shared map."""
-        answer = self._on_key("GET", f"state/{escape(key)}")
-        return read_entry(answer) if answer else None
+        deadline = self._http.deadline()
+        return self._whole(self._on_key("GET", f"state/{escape(key)}", deadline), deadline)
+
+    def follow(self, prefix: str) -> FollowedKeys:
+        """Waits for the present keys that begin with `prefix`, and keeps a copy of them current."""
+        keys = FollowedKeys(self._session, prefix)
+        keys._open()
+        return keys
 
     def put(self, key: str, value: str | bytes, ttl: float | None = None) -> Entry:
         """With `ttl` the value expires after so many seconds."""
@@ -195,7 +203,7 @@ class Client:
         while after is not None:
             query = f"limit=1000&prefix={escape(prefix)}&after={escape(after)}"
             page = self._http.request("GET", f"state?{query}", None, deadline)
-            found += map(read_entry, page["entries"])
+            found += filter(None, (self._whole(data, deadline) for data in page["entries"]))
             after = page["next"]
         return found
 
@@ -229,10 +237,22 @@ class Client:
     def _change(self, key: str, body: Json) -> Entry:
         return read_entry(self.request("PUT", f"state/{escape(key)}", body))
 
-    def _on_key(self, method: str, path: str) -> Any:
+    def _whole(self, data: Json | None, deadline: Deadline) -> Entry | None:
+        """Reads the further pages of a set, which can be deleted or replaced meanwhile."""
+        if data and data.get("element_count", 0) > len(data.get("elements", ())):
+            path = f"state/{escape(data['key'])}?elements_after="
+            elements: list[str] = []
+            while data and data.get("elements"):
+                elements += data["elements"]
+                data = self._on_key("GET", path + escape(elements[-1]), deadline)
+            if data and data["type"] == "set":
+                data.update(elements=elements, element_count=len(elements))
+        return read_entry(data) if data else None
+
+    def _on_key(self, method: str, path: str, deadline: Deadline | None = None) -> Any:
         """None if the key does not exist."""
         try:
-            return self.request(method, path)
+            return self._http.request(method, path, None, deadline)
         except Refused as refused:
             if (refused.status, refused.field) != (404, "key"):
                 raise

@@ -435,7 +435,8 @@ class Session:
         try:
             part._accepted(self.http.request_once("PUT", path, body, deadline))
         except Refused as refused:
-            if refused.status >= 500 or refused.status in (401, 404, 429):
+            is_session_lost = refused.status == 404 and refused.field != "path"
+            if is_session_lost or refused.status >= 500 or refused.status in (401, 429):
                 raise
             part._refused()
             with self.lock:

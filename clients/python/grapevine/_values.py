@@ -120,6 +120,7 @@ class Entry:
     value: bytes | None
     count: int | None
     elements: list[str] | None
+    element_count: int | None = None  # Writes and subscriptions list only 1,024 of the elements.
 
 
 @dataclass(frozen=True)

@@ -15,13 +15,13 @@ import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
-from . import _client, _lookup, _queries, _registration, _session, _subscription
+from . import _client, _keys, _lookup, _queries, _registration, _session, _subscription
 from ._errors import Closed, NoAnswer, NotSent
 from ._fork import check_for_fork
-from ._values import DrainResult, Health, Instance, Item, Query
+from ._values import DrainResult, Entry, Health, Instance, Item, KeyChange, Query
 from ._waiting import Cancellation, Deadline, task_call
 
-__all__ = ["Client", "Handler", "Lookup", "Registration", "Subscription"]
+__all__ = ["Client", "FollowedKeys", "Handler", "Lookup", "Registration", "Subscription"]
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -193,6 +193,28 @@ class Lookup:
                 yield self.instances
 
 
+class FollowedKeys(_Part[_keys.FollowedKeys]):
+    """See `grapevine.FollowedKeys`."""
+
+    def __init__(self, inner: _keys.FollowedKeys) -> None:
+        super().__init__(inner)
+        self.get, self.text = inner.get, inner.text
+
+    @property
+    def entries(self) -> list[Entry]:
+        return self._inner.entries
+
+    @property
+    def is_stale(self) -> bool:
+        return self._inner.is_stale
+
+    async def changes(self) -> list[KeyChange]:
+        while True:
+            await _wait(self._inner, self._inner._has_news)
+            if found := self._inner._poll():
+                return found
+
+
 class Handler(_Part[_queries.Handler]):
     """Answers the queries of one name, each in a task, until it is closed."""
 
@@ -264,6 +286,7 @@ class Client:
     entries = _request(_client.Client.entries)
     ask = _request(_client.Client.ask)
     subscribe = _part(_client.Client.subscribe, Subscription)
+    follow = _part(_client.Client.follow, FollowedKeys)
     register = _part(_client.Client.register, Registration)
 
     async def close(self, *, timeout: float | None = None) -> None:
