@@ -31,7 +31,8 @@ const std::array kOverlaySettings = {
         "or a host name. "
         "[::]:9471 accepts IPv6 and IPv4. Port 0 selects a free "
         "port and writes it to STATE/run.json. An overlay that is created at run time without this "
-        "setting gets the first free port from 9471 on, and [::] if the host or a seed needs IPv6.",
+        "setting gets the first free port from 9471 on. The default address of a native overlay "
+        "is [::] if the host or a seed needs IPv6 when the daemon starts or creates it.",
         {.default_text = "0.0.0.0:9471"}),
     row("overlay.client_key", &Spec::client_key, Type::text, {0, kOldTextBytesMax},
         "The symmetric key of the gossiperl clients that connect to this native overlay over "

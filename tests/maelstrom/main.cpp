@@ -1,5 +1,5 @@
 // grapevine-maelstrom: a node for Maelstrom, and the workloads of its broadcast challenges in
-// virtual time. See docs/guide/maelstrom.md.
+// virtual time. See tests/maelstrom/README.md.
 
 #include <CLI/CLI.hpp>
 #include <cstdio>

@@ -73,6 +73,8 @@ def read_examples(page: str, text: str) -> list[Example]:
         begin = end = number
         if fence := _FENCE.match(line):
             begin, kind = number + 1, fence[2] or "output"
+            if kind == "python" and str(page).endswith("guide/state.md"):
+                kind = "text"  # test_state_following.py runs these blocks.
             if kind not in KINDS:
                 raise ValueError(f"{page}:{begin}: the tag of a block is one of {KINDS}: {kind}")
             end = begin

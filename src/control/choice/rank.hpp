@@ -7,8 +7,8 @@
 #include "control/service_list.hpp"
 
 // What this host knows about one instance, and how good a destination that makes it. The table is
-// in docs/guide/concepts.md. service::EvidenceCollector gathers the facts, and control::Choice uses
-// the best instances.
+// in docs/reference/ranks.md. service::EvidenceCollector gathers the facts, and control::Choice
+// uses the best instances.
 //
 // Two mistakes are to be avoided. Silence of a daemon does not mean that its programs have ended.
 // And an open port does not mean that the same program still listens there.

@@ -9,7 +9,7 @@
 #include <vector>
 
 // A year of a fleet that grows from 1 to 30 hosts, and a judge who counts what its users suffer.
-// docs/internals/judge.md defines the scores.
+// tests/judge.md defines the scores.
 namespace grapevine::sim::year {
 
 enum class Score : std::uint8_t { lost, harmed, misrouted, missed, needless };
