@@ -58,10 +58,6 @@ inline constexpr std::size_t kSessionPartsMax = 256;
 /// What a subscription of a session sends before its client has to ask for more.
 /// At the limit: it pauses; further items wait in the log.
 inline constexpr std::size_t kSubscriptionWindowBytes = 1024 * 1024;
-/// Publishers' streams in the cursor of such a subscription: as many as a member keeps.
-/// At the limit: the quarter that has been idle for longest is forgotten; their events may be
-/// repeated after a restart.
-inline constexpr std::size_t kCursorStreamsMax = 4096;
 /// Sites in `http.origins`.
 /// At the limit: refused.
 inline constexpr std::size_t kHttpOriginsMax = 64;

@@ -178,34 +178,4 @@ std::string media_type(std::string_view value) {
     return to_lower(trim(value.substr(0, value.find(';'))));
 }
 
-std::string to_string(const Cursor& cursor) {
-    std::string text;
-    append_cursor(text, cursor.life, cursor.offset);
-    return text;
-}
-
-void append_cursor(std::string& text, std::string_view life, std::uint64_t offset) {
-    const fmt::format_int number(offset);
-    ((text += life) += '-').append(number.data(), number.size());
-}
-
-void release_if_large(std::string& text) {
-    constexpr std::size_t kKeptBytesMax = 4096;
-    text.clear();
-    if (text.capacity() > kKeptBytesMax) text.shrink_to_fit();
-}
-
-Outcome<Cursor> parse_cursor(std::string_view text, std::string_view field) {
-    const std::size_t dash = text.rfind('-');
-    const auto offset =
-        dash == std::string_view::npos ? std::nullopt : parse_whole(text.substr(dash + 1));
-    if (!offset || dash == 0) {
-        return refuse(Refusal::Code::invalid, "not a cursor",
-                      "give back a cursor as you got it, or leave it out and say "
-                      "from=oldest or from=now",
-                      field);
-    }
-    return Cursor{std::string(text.substr(0, dash)), *offset};
-}
-
 }  // namespace grapevine::api

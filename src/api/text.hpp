@@ -12,6 +12,7 @@
 
 #include "api/limits.hpp"
 #include "base/error.hpp"
+#include "client/cursor.hpp"
 
 // Reads request lines and headers, strictly: refuses text that two readers could understand
 // differently.
@@ -72,16 +73,8 @@ struct Target {
 /// The media type of a content-type or accept element: lower case, without parameters.
 [[nodiscard]] std::string media_type(std::string_view value);
 
-/// A position in a log: "<life>-<offset>". Clients do not interpret it.
-struct Cursor {
-    std::string life;
-    std::uint64_t offset = 0;
-};
-
-[[nodiscard]] std::string to_string(const Cursor& cursor);
-void append_cursor(std::string& text, std::string_view life, std::uint64_t offset);
-/// Empties a buffer that is used again. A stream that waits must not keep the room of a large item.
-void release_if_large(std::string& text);
-[[nodiscard]] Outcome<Cursor> parse_cursor(std::string_view text, std::string_view field);
+using client::Cursor;
+using client::parse_cursor;
+using client::release_if_large;
 
 }  // namespace grapevine::api

@@ -36,6 +36,12 @@ enum class Mutant : std::uint8_t {
     silent_gap,                ///< Events: skip lost events without reporting a gap.
     no_repair,                 ///< Events: never request missing events.
     mix_up_payloads,           ///< Events: now and then the payload of another event.
+    send_no_age,               ///< Events: a repaired event looks new.
+    overstate_age,             ///< Events: a repaired event looks older than it is.
+    forget_known_end,          ///< Events: ignore where a stream has ended.
+    forget_open_stream,        ///< Events: do not store that a stream has begun.
+    end_never_known,           ///< Events: a clean stop does not store its last sequence.
+    repeat_after_restart,      ///< Readers: deliver the events that the cursor has passed.
     keep_every_link,           ///< Tree: never report unneeded copies to their sender.
     graft_nobody,              ///< Tree: request missing events, but leave the tree broken.
     try_as_no_canary,          ///< Roll-outs: all members apply the canaries' settings.

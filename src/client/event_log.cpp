@@ -109,22 +109,14 @@ bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filt
         item->what);
 }
 
-/// Of an event, or of the last event of a gap. Sequences of a gossiperl overlay name no event.
-std::optional<control::EventId> last_event_of(const LogItem& item) {
-    if (const auto* const gap = std::get_if<LogItem::Gap>(&item.what))
-        return control::EventId{gap->publisher, gap->epoch, gap->last, gap->channel};
-    const auto* const event = std::get_if<LogItem::Event>(&item.what);
-    if (event == nullptr || event->epoch == 0) return std::nullopt;
-    return control::EventId{event->publisher, event->epoch, event->sequence, event->channel};
-}
-
 }  // namespace
 
 std::size_t cost_of(const LogItem& item) {
     return kItemOverheadBytes + std::visit(CostOf{}, item.what);
 }
 
-EventLog::EventLog(Limits limits, std::string life) : limits_(limits), life_(std::move(life)) {}
+EventLog::EventLog(Limits limits, std::string life, std::function<Instant()> clock)
+    : limits_(limits), life_(std::move(life)), clock_(std::move(clock)) {}
 
 EventLog::Item EventLog::Entry::item() const {
     const auto* const packed = std::get_if<Bytes>(&held);
@@ -160,6 +152,7 @@ void EventLog::append(Instant now, std::span<LogItem> items,
 
 void EventLog::add(Instant now, std::size_t cost, LogItem& item) {
     item.offset = next_++;
+    tails_.add(item);
     bytes_ += cost;
     if (std::holds_alternative<LogItem::Service>(item.what)) {
         items_.push_back({now, cost, pack_change(item)});
@@ -190,26 +183,8 @@ void EventLog::lose(std::uint64_t count) {
     while (!protected_.empty()) drop_protected();
     while (!items_.empty()) drop_oldest();
     next_ += count;
+    events_whole_from_ = next_;
     wake_readers();
-}
-
-void EventLog::expect_repeats() {
-    last_sequences_.clear();
-    for (const auto* entries : {&protected_, &items_}) {
-        for (const Entry& entry : *entries) {
-            const auto* const item = std::get_if<Item>(&entry.held);
-            if (const auto id = item != nullptr ? last_event_of(**item) : std::nullopt)
-                last_sequences_[{id->publisher, id->epoch, id->channel}] = id->sequence;
-        }
-    }
-}
-
-bool EventLog::is_repeated(const LogItem& item) const {
-    if (last_sequences_.empty()) return false;
-    const auto id = last_event_of(item);
-    if (!id) return false;
-    const auto last = last_sequences_.find({id->publisher, id->epoch, id->channel});
-    return last != last_sequences_.end() && id->sequence <= last->second;
 }
 
 void EventLog::wake_readers(const std::function<bool()>& is_time_over) {
@@ -266,6 +241,11 @@ void EventLog::drop_protected() {
 void EventLog::release(Entry entry) {
     bytes_ -= entry.cost;
     const LogItem::Event* const event = entry.event();
+    if (const auto* const held = std::get_if<Item>(&entry.held)) {
+        tails_.drop(**held);
+        if (event != nullptr || std::holds_alternative<LogItem::Gap>((*held)->what))
+            events_whole_from_ = std::max(events_whole_from_, (*held)->offset + 1);
+    }
     if (event == nullptr) return;
     const auto share = publisher_bytes_.find(event->publisher);
     share->second -= entry.cost;

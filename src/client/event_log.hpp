@@ -9,12 +9,12 @@
 #include <set>
 #include <span>
 #include <string>
-#include <tuple>
 #include <variant>
 #include <vector>
 
 #include "base/containers/sliding_queue.hpp"
 #include "base/time.hpp"
+#include "client/stream_tails.hpp"
 #include "control/control.hpp"
 
 namespace grapevine::client {
@@ -43,7 +43,8 @@ public:
     };
 
     /// `life` is new at each start. In the daemon: 64 random bits as 16 hexadecimal digits.
-    EventLog(Limits limits, std::string life);
+    /// `clock` is that of the items' `existed_at`; without it, time stands still for readers.
+    EventLog(Limits limits, std::string life, std::function<Instant()> clock = {});
 
     /// Adds an item, removes old ones if there is no room, and wakes waiting readers. Returns its
     /// offset.
@@ -57,11 +58,9 @@ public:
     /// Leaves out the offsets of `count` items that were lost before they came here, so that
     /// readers miss them. All earlier items are dropped.
     void lose(std::uint64_t count);
-    /// The overlay is opened again, and will fetch events from other members that the log has now.
-    /// Notes the last sequence of each of their streams, until the next call.
-    void expect_repeats();
-    /// Whether this event or gap was in the log, or before it, at the last `expect_repeats`.
-    [[nodiscard]] bool is_repeated(const control::LogItem& item) const;
+    /// Whether this event or gap has been in the log. An overlay that is opened again fetches such
+    /// events from other members.
+    [[nodiscard]] bool is_repeated(const control::LogItem& item) const { return tails_.has(item); }
     /// Drops items that are too old.
     void expire(Instant now);
     /// Changes the limits, and drops items above them.
@@ -79,6 +78,10 @@ public:
     }
     [[nodiscard]] std::uint64_t next() const override { return next_; }
     [[nodiscard]] const std::string& life() const override { return life_; }
+    [[nodiscard]] Instant now() const override { return clock_ ? clock_() : Instant(); }
+    [[nodiscard]] Instant born_at() const override { return born_at_; }
+    [[nodiscard]] std::vector<StreamTail> tails() const override { return tails_.list(); }
+    [[nodiscard]] std::uint64_t events_whole_from() const override { return events_whole_from_; }
     /// `wake` may read, append, and create or destroy handles.
     [[nodiscard]] std::shared_ptr<void> on_append(std::function<void()> wake) override;
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
@@ -126,6 +129,8 @@ private:
 
     Limits limits_;
     std::string life_;
+    std::function<Instant()> clock_;
+    Instant born_at_ = now();
     std::uint64_t next_ = 1;
     std::size_t bytes_ = 0;
     SlidingQueue<Entry> items_;
@@ -133,8 +138,8 @@ private:
     std::size_t protected_bytes_ = 0;
     std::map<std::string, std::size_t> publisher_bytes_;  ///< Of the events in both queues.
     std::vector<Item> spare_;  ///< Dropped events that no reader holds: kSpareEventsMax.
-    /// By publisher, epoch and channel.
-    std::map<std::tuple<std::string, std::uint32_t, std::uint32_t>, std::uint64_t> last_sequences_;
+    StreamTails tails_;
+    std::uint64_t events_whole_from_ = 1;
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;
     int waking_depth_ = 0;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();

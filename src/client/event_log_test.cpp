@@ -47,9 +47,9 @@ std::vector<std::uint64_t> offsets(const Log::Page& page) {
 
 TEST(EventLog, knows_the_events_that_a_reopened_overlay_fetches_again) {
     EventLog log({}, "aa");
-    log.append(at(0s), event("t", 10, 6));
     EXPECT_FALSE(log.is_repeated(event("t", 10, 6)));
-    log.expect_repeats();
+    log.append(at(0s), event("t", 10, 6));
+    log.expire(at(1h));
     EXPECT_TRUE(log.is_repeated(event("t", 10, 6)));
     EXPECT_TRUE(log.is_repeated(gap()));
     EXPECT_FALSE(log.is_repeated(event("t", 10, 7)));

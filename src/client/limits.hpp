@@ -15,6 +15,10 @@ inline constexpr std::size_t kQueriesOpenMax = 1024;
 /// Applications that serve queries here, per overlay. If full, the newest is refused.
 /// At the limit: the newest is refused.
 inline constexpr std::size_t kQueryServersMax = 128;
+/// Publishers' streams in the cursor of a subscription, and in a log: as many as a member keeps.
+/// At the limit: the quarter that has been idle for longest is forgotten; their events may be
+/// repeated after a restart.
+inline constexpr std::size_t kCursorStreamsMax = 4096;
 /// Bytes of a datagram to a local client: the JVM client reads into a buffer of this size.
 inline constexpr std::size_t kOldClientDatagramBytesMax = 1024;
 /// Applications attached to one overlay; further ones get no answer and are counted.

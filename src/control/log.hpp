@@ -34,14 +34,21 @@ struct LogItem {
         /// What it was published after, and: not all of that has been seen before it.
         std::vector<EventId> after{};
         bool is_causal_unknown = false;
+        Instant existed_at = kNever;  ///< It was published by then, on the clock of `Log::now`.
     };
     /// These events of this publisher cannot be had any more.
     struct Gap {
+        /// All but the first are marks (protocol/events/stream_marks.hpp). `client::LogReader`
+        /// decides for each reader whether a mark is a loss.
+        enum class Kind : std::uint8_t { lost, expired, ended, broken };
         std::string publisher;
         std::uint32_t epoch = 0;
         std::uint64_t first = 0;
         std::uint64_t last = 0;
         std::uint32_t channel = 0;
+        Kind kind = Kind::lost;
+        bool is_by_restart = false;   ///< Of the publisher.
+        Instant existed_at = kNever;  ///< As for an event.
     };
     /// Something has happened to one member.
     struct Member {
@@ -101,6 +108,13 @@ public:
         std::uint64_t next = 0;    ///< Read from here next time.
         std::uint64_t missed = 0;  ///< Items that fell out of the log before they were read.
     };
+    /// How far one publisher's stream has come in this log, by events and gaps.
+    struct StreamTail {
+        EventId last;
+        std::uint64_t offset = 0;   ///< Of its newest item.
+        std::uint64_t dropped = 0;  ///< The highest sequence that has left the log.
+        WallTime seen_at;           ///< Of its newest item.
+    };
 
     virtual ~Log() = default;
     /// Items at or after `offset` that pass, at most `items_max` and about `bytes_max`.
@@ -117,6 +131,13 @@ public:
     [[nodiscard]] virtual std::uint64_t next() const = 0;    ///< The offset of the next item.
     /// Which life of the log offsets belong to: a cursor is "<life>-<offset>".
     [[nodiscard]] virtual const std::string& life() const = 0;
+    /// A monotonic time, and its value when this life began.
+    [[nodiscard]] virtual Instant now() const = 0;
+    [[nodiscard]] virtual Instant born_at() const = 0;
+    /// Also of the streams whose items have left the log. Only for channel 0.
+    [[nodiscard]] virtual std::vector<StreamTail> tails() const = 0;
+    /// No event or gap from this offset on has left the log.
+    [[nodiscard]] virtual std::uint64_t events_whole_from() const = 0;
     /// Calls `wake` (on this thread) after items were appended, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> on_append(std::function<void()> wake) = 0;
     /// Declares a reader of events of these topics until the handle is destroyed. Events that are

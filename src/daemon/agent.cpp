@@ -50,7 +50,7 @@ namespace {
 /// Two arenas: one per busy thread. The default of eight per core wastes megabytes.
 constexpr int kMallocArenasMax = 2;
 constexpr Duration kTimeLookInterval = std::chrono::seconds(1);
-constexpr Duration kStopMax = std::chrono::seconds(3);
+constexpr Duration kStopMax = OverlayPump::kHandOverMax + std::chrono::seconds(3);
 /// After this time the process ends even if its threads still wait, for instance for a dead mount.
 constexpr unsigned kEndMaxSeconds = 15;
 constexpr Duration kReadyRetry = std::chrono::milliseconds(100);

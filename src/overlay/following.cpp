@@ -53,6 +53,12 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
                 storage::save_own_items(settings_.name, told.items, told.version, told.collected));
         },
         [&](Node::PersistState& told) { persist_state(told); },
+        [&](Node::PersistStreams& streams) {
+            using enum storage::Durability;
+            // Not by `persist`, which would hold the first event back until the disk has answered.
+            outbox_.push(Persist{{{storage::save_streams(settings_.name, streams.text)},
+                                  streams.is_opening ? flush : lazy}});
+        },
         [&](Node::PersistNotice& told) {
             persist(storage::save_notice(settings_.name, *told.notice));
         },

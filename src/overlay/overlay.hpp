@@ -82,6 +82,7 @@ public:
     using RecordChanged = protocol::Node::RecordChanged;
     using EventDelivered = protocol::Node::Deliver;
     using EventGap = protocol::Node::Gap;
+    using EventMark = protocol::StreamMark;
     /// Send this to every group of the settings.
     struct Announce {
         Bytes bytes;
@@ -131,7 +132,7 @@ public:
         std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
                      RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
                      PathChanged, Answered, Asked, Estimated, StateChanged, StateReloaded,
-                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored>;
+                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored, EventMark>;
 
     struct Counters {
         std::uint64_t datagrams_received = 0;

@@ -82,6 +82,7 @@ struct Start {
     /// Civil time of this start. It numbers our stream of events if the image is older: a disk that
     /// was restored from an old copy does not know the numbers of later lives.
     WallTime started{0};
+    Instant now{};  ///< The same moment on the clock of the driver.
 };
 
 }  // namespace grapevine::overlay

@@ -153,6 +153,9 @@ inline constexpr std::size_t kWaitingBytesMax = 16 * 1024 * 1024;
 /// Members remembered per stream that have what we lack, and members that reported the opposite.
 /// At the limit: the one mentioned longest ago is forgotten.
 inline constexpr std::size_t kSourcesMax = 8;
+/// Earlier streams of one publisher whose ends it announces: one for each start that published.
+/// At the limit: the oldest is left out, and a member that was away so long misses its notice.
+inline constexpr std::size_t kStreamEndsMax = 4;
 /// A claim about a stream may be at most this far ahead of what we hold: seven weeks at 1,000
 /// events a second. A larger one is invalid, and must not reach calculations with sequences.
 /// At the limit: the claim is dropped.

@@ -7,6 +7,7 @@
 
 #include "base/checksum.hpp"
 #include "base/error.hpp"
+#include "base/mutant.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/detection/ring_sequence.hpp"
 #include "protocol/random_times.hpp"
@@ -114,6 +115,7 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       rumors_(
           config, zones_, [this](const RumorKey& key) { return render(key); }, random_.next()),
       events_(self.member, epoch, config, zones_.event_peers(), random_.next()),
+      own_streams_(self.member),
       channels_(self.member, epoch, config, std::move(subscriber_topics),
                 *records_.find(self.member), mix64(~seed),
                 [this](const EventKey& event) {
@@ -207,6 +209,7 @@ void Node::advance(Instant now) {
     advance(records_, now);
     advance(rumors_, now);
     follow_own_streams(now);
+    announce_ends(now);
     advance(events_, now);
     advance(channels_, now);
     advance(clocks_, now);
@@ -245,8 +248,29 @@ Outcome<EventSequence> Node::publish(Instant now, WallTime wall, std::string top
                                                    std::move(options))
                                  : channels_.publish(now, wall, channel, std::move(topic),
                                                      std::move(payload), std::move(options));
+    if (sequence && channel == 0 && own_streams_.published(now, epoch_, *sequence) &&
+        !GV_MUTANT(forget_open_stream))
+        outbox_.push(PersistStreams{.text = own_streams_.to_store(now), .is_opening = true});
     finish_events(now);
     return sequence;
+}
+
+void Node::close_stream(Instant now) {
+    if (own_streams_.is_empty() || GV_MUTANT(end_never_known)) return;
+    own_streams_.close();
+    outbox_.push(PersistStreams{own_streams_.to_store(now)});
+}
+
+void Node::announce_ends(Instant now) {
+    const auto text = own_streams_.take_announcement(now);
+    if (!text) return;
+    const MemberId self = membership_.self();
+    // The record may have this very value from our last start, and then reports no change.
+    events_.take_ends(now, self, parse_stream_ends(now, self, *text));
+    [[maybe_unused]] const auto version = records_.set(now, kStreamsKey, *text);
+    assert(version && "room is reserved for the daemon's keys");
+    outbox_.push(PersistStreams{own_streams_.to_store(now)});
+    settle(now);
 }
 
 Outcome<Version> Node::set_record(Instant now, std::string_view key, std::string_view value) {
@@ -299,6 +323,7 @@ void Node::leave(Instant now) {
     state_.send_batch();
     events_.push_gathered();
     settle(now);
+    close_stream(now);
     has_left_ = true;
     membership_.leave(now);
     std::vector<MemberId> peers = zones_.pick(random_, kFarewellsMax);

@@ -95,10 +95,16 @@ public:
     using NoticeTaken = Notices::Taken;
     /// The result of an estimate that `Aggregates::begin` has started.
     using Estimated = Aggregates::Estimate;
-    using Action = std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed,
-                                ChangedTogether, Settled, RecordChanged, Deliver, Gap, Gathered,
-                                PathChanged, Answered, Asked, Estimated, PersistState, StateChanged,
-                                StateReloaded, WantCopy, PersistNotice, NoticeTaken>;
+    /// Store this for `restore_streams`. No datagram depends on it.
+    struct PersistStreams {
+        std::string text;
+        bool is_opening = false;  ///< It must survive a power failure.
+    };
+    using Action =
+        std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed, ChangedTogether,
+                     Settled, RecordChanged, Deliver, Gap, Gathered, PathChanged, Answered, Asked,
+                     Estimated, PersistState, StateChanged, StateReloaded, WantCopy, PersistNotice,
+                     NoticeTaken, PersistStreams, StreamMark>;
 
     struct Counters {
         std::uint64_t syncs_begun = 0;     ///< Anti-entropy exchanges that we asked for.
@@ -125,6 +131,8 @@ public:
     void restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells,
                        const std::vector<std::string>& damaged_ids);
     void restore_cell(const Bytes& cell);
+    /// The last `PersistStreams` of an earlier start, before any input.
+    void restore_streams(Instant now, std::string_view text) { own_streams_.restore(now, text); }
 
     /// The layer below has authenticated `from`; `packet` has passed the decoder.
     void receive(Instant now, MemberId from, const wire::Packet& packet);
@@ -149,6 +157,10 @@ public:
 
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                    PublishOptions options = {});
+    /// Stores where our stream ends. A later event opens it again.
+    void close_stream(Instant now);
+    /// If not, the next event on channel 0 causes a write.
+    [[nodiscard]] bool is_stream_open() const { return own_streams_.is_open(); }
     /// See `Events::publish_at`.
     [[nodiscard]] Instant publish_at(Instant now) {
         return std::max(events_.publish_at(now), channels_.publish_at(now));
@@ -188,6 +200,7 @@ public:
     InputTo<Membership> membership(Instant now) { return {membership_, *this, now}; }
     InputTo<Detector> detector(Instant now) { return {*detector_, *this, now}; }
     InputTo<PathWatch> path_watch(Instant now) { return {path_watch_, *this, now}; }
+    InputTo<Events> events(Instant now) { return {events_, *this, now}; }
     InputTo<Channels> channels(Instant now) { return {channels_, *this, now}; }
     InputTo<SharedMap> state(Instant now) { return {state_, *this, now}; }
     InputTo<Gather> gather(Instant now) { return {gather_, *this, now}; }
@@ -277,6 +290,7 @@ private:
     void follow_own_record(const wire::MemberRecord& record);
     void begin_life();
     void follow_own_streams(Instant now);
+    void announce_ends(Instant now);
     void handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest);
     void handle_entries(Instant now, MemberId from, const wire::SyncEntries& entries);
     void handle_pull(MemberId from, const wire::SyncPull& pull);
@@ -405,6 +419,7 @@ private:
     RecordRequests record_requests_;
     Rumors rumors_;
     Events events_;
+    OwnStreams own_streams_;
     Channels channels_;
     SharedMap state_;
     Events state_events_;              ///< Writes to the shared map, one stream per member.

@@ -4,6 +4,7 @@
 
 #include "base/overloaded.hpp"
 #include "protocol/node.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "wire/limits.hpp"
 #include "wire/size.hpp"
 
@@ -102,6 +103,7 @@ void Node::apply_change(Instant now, const MemberChange& change) {
             rumors_.remove({RumorKey::Kind::member, id});
             rumors_.remove({RumorKey::Kind::state, id});
             records_.forget(id);
+            events_.forget_ends(id);
             channels_.forget(now, id);
         }
     }
@@ -186,6 +188,10 @@ bool Node::settle_records(Instant now) {
 void Node::follow_record(Instant now, Records::Changed& changed) {
     refresh_entry(changed.member);
     note_reserved_keys(now, changed);
+    for (const wire::StateItem& item : changed.items) {
+        if (item.key != kStreamsKey) continue;
+        events_.take_ends(now, changed.member, parse_stream_ends(now, changed.member, item.value));
+    }
     if (is_worth_telling()) rumors_.add(now, {RumorKey::Kind::state, changed.member}, told_by_);
     const Record* record = records_.find(changed.member);
     outbox_.push(RecordChanged{changed.member, std::move(changed.items),
@@ -199,6 +205,7 @@ bool Node::settle_spread() {
                            [&](const Rumors::Gossip& gossip) { waiting_for(gossip.to); },
                            [&](const Rumors::Answer& answer) { post(answer.to, answer.feedback); },
                        });
+    while (const auto mark = events_.poll_mark()) outbox_.push(*mark);
     is_busy |=
         drain(events_, Overloaded{
                            [&](Events::Send& send) { post(send.to, std::move(send.section)); },
@@ -297,20 +304,24 @@ void Node::flush(Instant now, Waiting& waiting) {
     add_coordinate(now, waiting);
     wire::Packet packet;
     std::size_t room = kBudget;
+    std::size_t section_count = 0;
     const auto emit = [&] {
         if (packet.empty()) return;
         ++counters_.packets_sent;
         outbox_.push(Send{waiting.to, std::move(packet)});
         packet.clear();
         room = kBudget;
+        section_count = 0;
     };
     const auto put = [&](wire::Section&& section) {
         const std::size_t size = wire::encoded_size(section);
         assert(size <= kBudget);
+        const std::size_t count = wire::age_after(section) > 0 ? 2 : 1;
         // One section less than the maximum, because the overlay may add one of its own.
-        if (size > room || packet.size() == kSectionsMax - 1) emit();
+        if (size > room || section_count + count >= kSectionsMax) emit();
         if (packet.empty()) packet = packets_.take();
         room -= size;
+        section_count += count;
         packet.push_back(std::move(section));
     };
 

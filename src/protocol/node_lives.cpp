@@ -58,6 +58,7 @@ void Node::begin_life() {
     born_as_ = own.incarnation;
     epoch_ =
         std::max({epoch_.next(), Epoch(epoch_.value() + starts), Epoch(own.incarnation.value())});
+    own_streams_.supersede();
     events_.begin_life(epoch_);
     channels_.begin_life(epoch_);
     state_events_.begin_life(epoch_);

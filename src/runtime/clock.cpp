@@ -21,6 +21,12 @@ std::int64_t monotonic_microseconds() {
     return std::chrono::duration_cast<std::chrono::microseconds>(since_boot).count();
 }
 
+Instant boot_now() {
+    timespec now{};
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+    return Instant(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
+}
+
 WallTime wall_now() {
     return WallTime{wall_microseconds() / 1000};
 }

@@ -30,6 +30,10 @@ private:
 /// protocol of the service manager.
 std::int64_t monotonic_microseconds();
 
+/// CLOCK_BOOTTIME, which is monotonic too, but goes on while the host is suspended: for times that
+/// are compared with ages from other hosts.
+Instant boot_now();
+
 /// The civil time of this host. It may jump; only for people and time stamps.
 WallTime wall_now();
 /// The same in microseconds since 1970, for comparing the clocks of hosts.

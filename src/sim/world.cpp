@@ -152,7 +152,8 @@ void World::start(HostIndex index, Identity identity) {
     assert(!host.overlay);
     overlay::Start start;
     start.image = storage::load_overlay(host.disk.read(storage::bucket_of(kOverlayName)),
-                                        host.disk.read(storage::epoch_bucket_of(kOverlayName)));
+                                        host.disk.read(storage::epoch_bucket_of(kOverlayName)),
+                                        host.disk.read(storage::streams_bucket_of(kOverlayName)));
     if (identity == Identity::fresh) start.image.has_identity = false;
     start.state = storage::load_state(host.disk.read(storage::state_bucket_of(kOverlayName)),
                                       host.disk.read(storage::horizon_bucket_of(kOverlayName)));

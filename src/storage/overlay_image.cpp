@@ -17,6 +17,7 @@ namespace {
 constexpr std::string_view kIdentityKey = "identity";
 constexpr std::string_view kIncarnationKey = "incarnation";
 constexpr std::string_view kEpochKey = "epoch";
+constexpr std::string_view kStreamsKey = "streams";
 constexpr std::string_view kVersionKey = "record";
 constexpr std::string_view kPeersKey = "peers";
 constexpr std::string_view kItemPrefix = "record/";
@@ -109,6 +110,8 @@ Result<void> load_entry(const Entry& entry, OverlayImage& image) {
     if (entry.key == kIdentityKey) {
         GV_TRY_VOID(load_numbers("identity", value, image.identity_seed));
         image.has_identity = true;
+    } else if (entry.key == kStreamsKey) {
+        image.streams = as_text(value);
     } else if (entry.key == kPeersKey) {
         image.peers = GV_TRY(decode_fields<Peers>(value, "peers")).peers;
     } else if (entry.key == kRotationKey) {
@@ -129,10 +132,15 @@ std::string epoch_bucket_of(std::string_view overlay) {
     return fmt::format("epoch/{}", overlay);
 }
 
+std::string streams_bucket_of(std::string_view overlay) {
+    return fmt::format("streams/{}", overlay);
+}
+
 OverlayImage load_overlay(const std::vector<Entry>& entries,
-                          const std::vector<Entry>& epoch_entries) {
+                          const std::vector<Entry>& epoch_entries,
+                          const std::vector<Entry>& streams_entries) {
     OverlayImage image;
-    for (const auto* bucket : {&entries, &epoch_entries}) {
+    for (const auto* bucket : {&entries, &epoch_entries, &streams_entries}) {
         for (const Entry& entry : *bucket) {
             if (!load_entry(entry, image)) ++image.damaged_entries;
         }
@@ -154,6 +162,11 @@ Batch save_incarnation(std::string_view overlay, Incarnation incarnation) {
 
 Write save_epoch(std::string_view overlay, Epoch epoch) {
     return checked_write(epoch_bucket_of(overlay), std::string(kEpochKey), save_numbers(epoch));
+}
+
+Write save_streams(std::string_view overlay, std::string_view text) {
+    return checked_write(streams_bucket_of(overlay), std::string(kStreamsKey),
+                         Bytes(text.begin(), text.end()));
 }
 
 Batch save_own_items(std::string_view overlay, const std::vector<wire::StateItem>& items,

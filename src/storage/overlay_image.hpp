@@ -44,6 +44,7 @@ struct OverlayImage {
     std::vector<CachedPeer> peers;
     std::vector<wire::Notice> notices;
     RotationImage rotation;
+    std::string streams;  ///< Where our streams of events have ended (protocol::OwnStreams).
     std::uint32_t damaged_entries = 0;
 };
 
@@ -51,15 +52,19 @@ struct OverlayImage {
 std::string bucket_of(std::string_view overlay);
 /// "epoch/NAME". A bucket of its own, because the first release reports unknown keys as damaged.
 std::string epoch_bucket_of(std::string_view overlay);
+/// "streams/NAME". Likewise, for releases before 0.6.0.
+std::string streams_bucket_of(std::string_view overlay);
 
-/// Takes the entries of the two buckets.
+/// Takes the entries of the three buckets.
 OverlayImage load_overlay(const std::vector<Entry>& entries,
-                          const std::vector<Entry>& epoch_entries = {});
+                          const std::vector<Entry>& epoch_entries = {},
+                          const std::vector<Entry>& streams_entries = {});
 
 // Each returns the writes for one change. The runtime applies them in order.
 Batch save_identity(std::string_view overlay, const std::array<std::uint8_t, 32>& seed);
 Batch save_incarnation(std::string_view overlay, Incarnation incarnation);
 Write save_epoch(std::string_view overlay, Epoch epoch);
+Write save_streams(std::string_view overlay, std::string_view text);
 Batch save_own_items(std::string_view overlay, const std::vector<wire::StateItem>& items,
                      Version version, Version collected);
 Batch save_peers(std::string_view overlay, const std::vector<CachedPeer>& peers);

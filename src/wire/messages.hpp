@@ -332,6 +332,9 @@ struct EventFragment {
     /// Members note how they received it.
     bool is_traced = false;
     std::uint8_t hops = 0;  ///< From the publisher; at most 255.
+    /// The event is at least this old; 0 says nothing. Only on channel 0. It travels in a section
+    /// of its own, which releases before 0.6.0 skip.
+    std::uint32_t age_ms = 0;
     friend bool operator==(const EventFragment&, const EventFragment&) = default;
 };
 
@@ -428,6 +431,12 @@ using Section =
                  EventPressure, EventFeedback, EventPull, BurstRequest, BurstVerdict, Coordinate,
                  Heartbeats, Question, AnswerPart, StateRanges, StateWant, StateHello, StateCells,
                  NoticeDigest, AggregateStep>;
+
+/// The age that follows this section as a further one; 0 if none does.
+inline std::uint32_t age_after(const Section& section) {
+    const auto* const fragment = std::get_if<EventFragment>(&section);
+    return fragment != nullptr ? fragment->age_ms : 0;
+}
 
 /// The sections of one datagram, in order. At most kSectionsMax, and kPacketBytesMax bytes.
 using Packet = std::vector<Section>;

@@ -22,6 +22,7 @@
 #include "sim/testing/answer_chaos.hpp"
 #include "sim/testing/map_months.hpp"
 #include "sim/testing/service_scenarios.hpp"
+#include "sim/testing/subscriber_days.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"
 
@@ -392,6 +393,13 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
         case silent_gap:
         case no_repair:
             return events;
+        case send_no_age:
+        case overstate_age:
+        case forget_known_end:
+        case forget_open_stream:
+        case end_never_known:
+        case repeat_after_restart:
+            return subscriber_days;
         case collect_by_time:
             return shared_state;
         case reset_after_absence:

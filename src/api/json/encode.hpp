@@ -10,6 +10,7 @@
 #include "api/auth/logins.hpp"
 #include "api/auth/token_book.hpp"
 #include "api/json/answer_fields.hpp"
+#include "client/log_reader.hpp"
 #include "control/control.hpp"
 
 // What answers contain. `encode(view)` makes one line of JSON of whatever `add_fields` takes; the
@@ -98,12 +99,7 @@ struct StreamItem {
 std::string_view append_item(std::string& text, const control::LogItem& item,
                              std::string_view cursor, std::optional<std::string_view> subscription);
 
-enum class MissedReason : std::uint8_t {
-    unknown_position,  ///< The cursor is of another life of the log: the number is unknown.
-    overrun,           ///< The items fell out of the bounded log before they were read.
-};
-[[nodiscard]] StreamItem encode_missed(MissedReason reason, std::optional<std::uint64_t> missed,
-                                       std::string cursor,
+[[nodiscard]] StreamItem encode_missed(const client::Missed& missed, std::string_view cursor,
                                        std::optional<std::string_view> subscription);
 
 /// {"items": [...], "next": cursor}

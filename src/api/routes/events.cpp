@@ -174,7 +174,7 @@ Outcome<EventBody> read_event(const Call& call) {
 
 struct FollowRequest {
     control::Log::Filter filter;
-    FeedStart start;
+    client::ReaderStart start;
 };
 
 Outcome<FollowRequest> read_follow(const Call& call) {

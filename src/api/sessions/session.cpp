@@ -74,7 +74,9 @@ void Session::advance() {
 
 void Session::end(std::string_view reason) {
     if (!is_open()) return;
-    write(session_item(encode_ended(reason)));
+    std::string items;
+    for (const auto& [name, part] : parts_) items += part->last_items();
+    write(items + session_item(encode_ended(reason)));
     const auto ended = std::exchange(parts_, {});
     close_when_sent();
 }

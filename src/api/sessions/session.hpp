@@ -24,6 +24,8 @@ public:
     virtual void read(std::string& /*items*/, std::size_t /*bytes_max*/) {}
     /// Called once in each `kHeartbeatPeriod`.
     virtual void advance() {}
+    /// What its client should still get when the daemon ends the session.
+    [[nodiscard]] virtual std::string last_items() { return {}; }
     /// The id of the instance that it holds; or empty.
     [[nodiscard]] virtual std::string_view held_instance() const { return {}; }
 };

@@ -5,45 +5,38 @@
 
 #include "api/json/decode.hpp"
 #include "api/sessions/session.hpp"
-#include "api/sessions/session_cursor.hpp"
-#include "client/topic_pattern.hpp"
+#include "client/log_reader.hpp"
 
 namespace grapevine::api {
 
-/// A reader of the log, in a session. Unlike a `Feed`, it leaves out the events that its cursor has
-/// passed, which a restarted daemon fetches again, and reports a gap where a sequence jumps.
+/// A `client::LogReader` in a session. Unlike those of a `Feed`, its cursors have sequences.
 ///
 /// It pauses after `kSubscriptionWindowBytes`, until the client puts it again. So a client can
 /// always read its stream with bounded memory, and a slow subscription delays no other part.
-class SessionSubscription final : public SessionPart {
+class SessionSubscription final : public SessionPart, private client::LogReader::Sink {
 public:
     /// Refuses wrong patterns and cursors. To begin now, or at a position without sequences, it
     /// reads the earlier events of the log once.
     [[nodiscard]] static Outcome<std::shared_ptr<SessionSubscription>> open(
         std::shared_ptr<control::Log> log, SubscribeMessage wanted);
 
-    [[nodiscard]] std::string cursor() const { return cursor_.text(); }
+    SessionSubscription(std::string name, client::LogReader reader)
+        : name_(std::move(name)), reader_(std::move(reader)) {}
+
+    [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;
-    void advance() override { is_position_due_ = cursor_.at.offset != reported_offset_; }
+    void advance() override { is_position_due_ = reader_.offset() != reported_offset_; }
+    [[nodiscard]] std::string last_items() override;
 
 private:
-    void skip_to(std::uint64_t offset);
-    void take(const control::LogItem& item);
-    void take_event(const control::LogItem& item, const control::LogItem::Event& event);
-    void add_gap(WallTime seen_at, const control::EventId& last, std::uint64_t first);
-    void add(const control::LogItem& item, std::string_view cursor);
-    void add_position(std::string_view type);
+    void take(const control::LogItem& item, std::string_view cursor) override;
+    void take(const client::Missed& missed, std::string_view cursor) override;
+    [[nodiscard]] std::string position(std::string_view type,
+                                       client::LogReader::Position news = {});
 
     std::string name_;
-    std::shared_ptr<control::Log> log_;
-    std::shared_ptr<void> interest_;
-    control::Log::Filter filter_;  ///< Of all topics: sequences count over all of them.
-    client::TopicFilter topics_;
-    SessionCursor cursor_;
-    // Of the running `read`.
-    std::string items_;
-    control::Log::Page page_;
-    control::EventId id_;
+    client::LogReader reader_;
+    std::string items_;  ///< Of the running `read`.
     std::size_t sent_bytes_ = 0;
     std::uint64_t reported_offset_ = 0;
     bool is_position_due_ = false;

@@ -66,6 +66,9 @@ struct SubscriptionStart {
 void add_fields(AnswerFields& to, const SubscriptionStart& start) {
     to.name("SubscriptionStart");
     to.add("cursor", start.cursor, {"The position before its first item."});
+    to.add_optional(
+        "names_all_streams", true,
+        {"From 0.6.0 on, a cursor that begins now names all streams that the daemon knows."});
 }
 
 struct SessionNotice {

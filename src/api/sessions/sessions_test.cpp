@@ -4,9 +4,10 @@
 #include <sstream>
 
 #include "api/sessions/session.hpp"
-#include "api/sessions/session_cursor.hpp"
 #include "api/testing/bench.hpp"
 #include "api/testing/schema_check.hpp"
+#include "client/limits.hpp"
+#include "client/session_cursor.hpp"
 
 namespace grapevine::api::testing::sessions_test {
 namespace {
@@ -213,7 +214,7 @@ TEST_F(Sessions, a_lookup_waits_for_settled_lists_and_then_sends_differences) {
 }
 
 TEST(SessionCursors, idle_streams_are_forgotten_above_the_limit) {
-    SessionCursor cursor;
+    client::SessionCursor cursor;
     for (std::uint32_t epoch = 1; epoch <= kCursorStreamsMax; ++epoch) {
         cursor.pass({kPublisher, epoch, 5});
     }

@@ -53,6 +53,8 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Gap& gap)
     to.add_optional("channel", gap.channel);
     to.add("first", gap.first);
     to.add("last", gap.last);
+    to.add_optional("is_by_restart", gap.is_by_restart,
+                    {"Their publisher has stopped after them."});
 }
 
 void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Member& change) {
@@ -109,17 +111,39 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Service& 
 struct MissedItem {
     std::string_view cursor;
     std::optional<std::string_view> subscription;
-    std::string_view reason;
-    std::optional<std::uint64_t> missed;
+    client::Missed missed;
 };
+
+/// Empty for an overrun, whose reason says it all.
+std::string_view name_of_cause(client::Missed::Cause cause) {
+    switch (cause) {
+        case client::Missed::Cause::daemon_restart:
+            return "daemon_restart";
+        case client::Missed::Cause::publisher_restart:
+            return "publisher_restart";
+        case client::Missed::Cause::late_contact:
+            return "late_contact";
+        case client::Missed::Cause::overrun:
+            break;
+    }
+    return {};
+}
+
 void add_fields(AnswerFields& to, const MissedItem& item) {
-    to.name("MissedItem",
-            "The reader was away or too slow. The stream continues with the oldest item left.");
+    to.name("MissedItem", "Items may be lost. The stream continues with the oldest item left.");
     to.add_constant("type", "missed");
     to.add("cursor", item.cursor);
     to.add_optional("subscription", item.subscription);
-    to.add("reason", item.reason, {.one_of = {"unknown_position", "overrun"}});
-    to.add("missed", item.missed, {"The number of items, without the filter. Null: unknown."});
+    // Released libraries know these two reasons, so new causes use the first.
+    const std::string_view cause = name_of_cause(item.missed.cause);
+    to.add("reason", std::string_view(cause.empty() ? "overrun" : "unknown_position"),
+           {.one_of = {"unknown_position", "overrun"}});
+    to.add_optional("cause", cause,
+                    {"Of unknown_position: daemon_restart, publisher_restart or late_contact."});
+    to.add_optional("is_covered", item.missed.is_covered,
+                    {"In sessions: no event is lost so far, and a loss will get a further item."});
+    to.add("missed", item.missed.count,
+           {"The number of items, without the filter. Null: unknown."});
 }
 
 struct EndedItem {
@@ -165,11 +189,9 @@ std::string_view append_item(std::string& text, const LogItem& item, std::string
     return std::string_view(text).substr(kind_at, text.find('"', kind_at) - kind_at);
 }
 
-StreamItem encode_missed(MissedReason reason, std::optional<std::uint64_t> missed,
-                         std::string cursor, std::optional<std::string_view> subscription) {
-    const std::string_view text = reason == MissedReason::overrun ? "overrun" : "unknown_position";
-    std::string json = encode(MissedItem{cursor, subscription, text, missed});
-    return {"missed", std::move(cursor), std::move(json)};
+StreamItem encode_missed(const client::Missed& missed, std::string_view cursor,
+                         std::optional<std::string_view> subscription) {
+    return {"missed", std::string(cursor), encode(MissedItem{cursor, subscription, missed})};
 }
 
 std::string encode_ended(std::string_view reason) {

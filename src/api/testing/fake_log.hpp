@@ -69,6 +69,10 @@ public:
     }
     std::uint64_t next() const override { return next_; }
     const std::string& life() const override { return life_; }
+    Instant now() const override { return {}; }
+    Instant born_at() const override { return {}; }
+    std::vector<StreamTail> tails() const override { return {}; }
+    std::uint64_t events_whole_from() const override { return oldest(); }
     std::shared_ptr<void> on_append(std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));
         wakes_.push_back(handle);

@@ -2,7 +2,7 @@
 
 #include "cli/daemon_command.hpp"
 #include "cli/limits.hpp"
-#include "cli/subscription_cursor.hpp"
+#include "control/subscription_cursor.hpp"
 
 namespace grapevine::cli {
 
@@ -25,6 +25,10 @@ std::string line_of(std::string_view kind, const json::value& item, const Paint&
         loss =
             fmt::format("gap: no member has events {} to {} of {} any more", text_at(item, "first"),
                         text_at(item, "last"), safe_text(text_at(item, "publisher")));
+    } else if (kind == "missed" && text_at(item, "cause") == "publisher_restart") {
+        loss = "missed: a publisher's daemon did not stop cleanly, so its last events may be lost";
+    } else if (kind == "missed" && text_at(item, "cause") == "late_contact") {
+        loss = "missed: the daemon was cut off for longer than other members keep events";
     } else if (kind == "missed" && text_at(item, "reason") == "unknown_position") {
         loss = "missed: the daemon has restarted; it has only the events that other members kept";
     } else if (kind == "missed") {
@@ -67,7 +71,7 @@ struct Subscribe : OverlayCommand {
 private:
     /// With the cursor of a session, a restarted daemon leaves out the events that were printed.
     Attempt<bool> follow_session(Duration time_max) {
-        SubscriptionCursor passed;
+        control::SubscriptionCursor passed;
         passed.replace(*cursor);
         const auto put = [&](const std::string& session) -> Attempt<void> {
             json::object wanted{{"from", *from}};

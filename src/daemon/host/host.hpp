@@ -73,7 +73,7 @@ public:
     /// `overlay` has the value `configured`.
     [[nodiscard]] Outcome<std::string> served_overlay(std::string_view table,
                                                       const std::string& configured) const;
-    /// Leaves every overlay, then calls `done`. Bounded by OverlayPump::kFarewellMax.
+    /// Leaves every overlay, then calls `done`. Bounded as `OverlayPump::leave` is.
     void stop(std::function<void()> done);
 
     /// A configuration that was read again.

@@ -32,7 +32,9 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     };
     OverlayLauncher::Stored stored;
     const auto epoch = GV_TRY(store.list(storage::epoch_bucket_of(name)));
-    stored.image = storage::load_overlay(GV_TRY(store.list(storage::bucket_of(name))), epoch);
+    const auto streams = GV_TRY(store.list(storage::streams_bucket_of(name)));
+    stored.image =
+        storage::load_overlay(GV_TRY(store.list(storage::bucket_of(name))), epoch, streams);
     report(stored.image.damaged_entries, "entries");
     const auto horizon = GV_TRY(store.list(storage::horizon_bucket_of(name)));
     stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))), horizon);
@@ -51,6 +53,7 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(Definitions(store).erase(name));
     GV_TRY_VOID(store.erase(storage::bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
+    GV_TRY_VOID(store.erase(storage::streams_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::horizon_bucket_of(name)));
     GV_TRY_VOID(store.erase(admission::bucket_of(name)));
@@ -171,7 +174,8 @@ Outcome<void> OverlayLauncher::prepare(const std::string& name) {
     HostedOverlay& entry = overlays_.at(name);
     if (entry.log == nullptr) {
         entry.log = std::make_shared<client::EventLog>(
-            retention_of(entry.spec), fmt::format("{:016x}", runtime::os_random_seed()));
+            retention_of(entry.spec), fmt::format("{:016x}", runtime::os_random_seed()),
+            runtime::boot_now);
         entry.log->on_want(lifetime_.guard([this, name] { tell_interest(name); }));
     }
     if (entry.desk == nullptr) entry.desk = host_.queries.make_desk(name);
@@ -269,7 +273,6 @@ void OverlayLauncher::launch(const std::string& name, MakePump make, Shown reply
     HostedOverlay& entry = overlays_.at(name);
     *entry.company = {};  // A new pump knows no members.
     entry.company->expect(static_cast<std::size_t>(entry.spec.wait_for.value_or(1)));
-    entry.log->expect_repeats();
     entry.conditions.clear();
     entry.clock_correction_ms = 0;
     using Opened = Outcome<std::unique_ptr<OverlayPump>>;
@@ -572,6 +575,7 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
         if (farewell != Farewell::no) {
             pump->leave(finish);
         } else {
+            pump->close_stream();
             finish();
         }
     });

@@ -19,6 +19,8 @@ namespace {
 constexpr Duration kBurstGap = std::chrono::microseconds(150);
 /// About ten requests, which fill a datagram.
 constexpr Duration kBurstGather = std::chrono::microseconds(750);
+/// An SD card takes some tens of milliseconds. A disk that hangs must not stop a publisher.
+constexpr Duration kOpeningPatience = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -44,7 +46,11 @@ Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wan
     const auto event =
         overlay_.node(now)->publish(now, runtime::wall_now(), std::move(wanted.topic),
                                     std::move(wanted.payload), std::move(options));
-    pump_.drain();
+    if (event && channel == 0 && event->value() == 1) {
+        pump_.drain_change();
+    } else {
+        pump_.drain();
+    }
     published_at_ = pump_.loop.now();
     if (!event) return std::unexpected(event.error());
     const auto& membership = overlay_.node().membership();
@@ -88,6 +94,7 @@ control::LogItem::Event EventRequests::log_item_of(
     item.payload = content_of(event);
     item.channel = event.stream.channel;
     item.is_traced = event.is_traced;
+    item.existed_at = event.existed_at + pump_.log_clock_lead();
     for (const protocol::EventKey& key : event.after) item.after.push_back(id_of(key));
     item.is_causal_unknown = delivered.is_causal_unknown;
     return item;
@@ -105,7 +112,26 @@ void EventRequests::reuse(std::vector<control::LogItem>& news) {
 
 void EventRequests::publish(control::Publish wanted,
                             control::Reply<control::PublishReceipt> reply) {
-    publishes_.publish(std::move(wanted), std::move(reply));
+    if (overlay_.node().is_stream_open())
+        return publishes_.publish(std::move(wanted), std::move(reply));
+    publishes_.publish(std::move(wanted),
+                       [this, reply = std::move(reply)](PublishQueue::Receipt receipt) {
+                           if (!receipt || receipt->channel != 0 || receipt->sequence != 1)
+                               return reply(std::move(receipt));
+                           answer_when_stored(*std::move(receipt), reply);
+                       });
+}
+
+// Only if the disk knows that the stream has begun do subscribers get a notice after a crash. The
+// event is on its way whatever the disk does, and the condition disk_failing reports a failure.
+void EventRequests::answer_when_stored(control::PublishReceipt receipt,
+                                       control::Reply<control::PublishReceipt> reply) {
+    const auto answer = [receipt = std::move(receipt), reply = std::move(reply),
+                         is_answered = std::make_shared<bool>()] {
+        if (!std::exchange(*is_answered, true)) reply(receipt);
+    };
+    opening_timer_.emplace(pump_.loop, answer).arm(pump_.loop.now() + kOpeningPatience);
+    pump_.writes.when_written([answer](const Outcome<void>& /*either way*/) { answer(); });
 }
 
 // Waits until our own network has sent the queued datagrams. Those that do not fit into the queue

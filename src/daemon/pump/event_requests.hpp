@@ -54,6 +54,8 @@ public:
 private:
     [[nodiscard]] Instant publish_at(Instant now);
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
+    void answer_when_stored(control::PublishReceipt receipt,
+                            control::Reply<control::PublishReceipt> reply);
     [[nodiscard]] control::LogItem::Event log_item_of(
         const overlay::Overlay::EventDelivered& delivered);
     /// Sent again by peers after our start, though old clients may have had it before.
@@ -75,6 +77,7 @@ private:
     /// Of the events that came through `clients_`, until they are delivered here: by channel and
     /// sequence. That is at once, unless an earlier event of ours waits for a dependency.
     std::map<std::pair<std::uint32_t, EventSequence>, overlay::EventOrigin> origins_;
+    std::optional<runtime::Timer> opening_timer_;  ///< Ends the wait of `answer_when_stored`.
     PublishQueue publishes_;
 };
 

@@ -68,12 +68,15 @@ public:
         when_written(std::move(done));
     }
     /// Announces that this member leaves, and calls `done` when others have had time to learn it.
-    /// Takes kFarewellMax at most.
+    /// Takes kHandOverMax for events that are under way, and then kFarewellMax, at most.
     virtual void leave(std::function<void()> done) = 0;
+    static constexpr Duration kHandOverMax = std::chrono::seconds(2);
     static constexpr Duration kFarewellMax = std::chrono::seconds(1);
     [[nodiscard]] virtual const Endpoint& bound() const = 0;
 
     // -- Of native overlays only --
+    /// The last call if there is no `leave`: stores where our stream of events ends.
+    virtual void close_stream() {}
     /// The addresses to announce (port 0: the bound one), and all that this host has now.
     virtual void relocate(std::vector<Endpoint> /*addresses*/, std::vector<Subnet> /*subnets*/) {}
     /// What `seeds_command` has listed, in place of its last list.

@@ -9,8 +9,10 @@
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/rollout_settings.hpp"
 #include "overlay/admin/rollout.hpp"
+#include "overlay/log_gaps.hpp"
 #include "overlay/peers/record_cache.hpp"
 #include "overlay/services.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 
@@ -72,6 +74,7 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
     pump->writes_ = &pump->write_driver_->writes();
     if (start.image.has_identity) pump->writes_->let_first_writes_fail();
     pump->starting_ = Starting{bind, std::exchange(start.state.cells, {}), 0, std::move(clients)};
+    start.now = loop.now();
     pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),
                                                         std::make_shared<overlay::RecordCache>());
     pump->parts_.emplace(*pump);
@@ -215,23 +218,37 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
 
 void Pump::leave(std::function<void()> done) {
     parts_->events.leave_clients();
-    overlay_->leave(loop_.now());
-    drain();
-    wait_for_farewell(loop_.now() + kFarewellMax, std::move(done));
+    const auto hand_over = [this] {
+        const Instant now = loop_.now();
+        overlay_->node(now)->events(now)->hand_over(now);
+        drain();
+        return overlay_->node().events().is_handed_over();
+    };
+    const auto is_told = [this] {
+        return overlay_->node().rumors().hot_count() == 0 ||
+               overlay_->node().membership().peer_count() == 0;
+    };
+    wait_until(hand_over, loop_.now() + kHandOverMax,
+               [this, is_told, done = std::move(done)]() mutable {
+                   overlay_->leave(loop_.now());
+                   drain();
+                   wait_until(is_told, loop_.now() + kFarewellMax, std::move(done));
+               });
 }
 
-void Pump::wait_for_farewell(Instant until, std::function<void()> done) {
-    const bool is_told = overlay_->node().rumors().hot_count() == 0 ||
-                         overlay_->node().membership().peer_count() == 0;
-    if (is_told || loop_.now() >= until) {
-        done();
-        return;
-    }
-    farewell_timer_ = runtime::Timer(loop_, [this, until, done = std::move(done)]() mutable {
-        // The timer that holds this function is replaced in the call: keep what it captured.
-        auto next = std::move(done);
-        wait_for_farewell(until, std::move(next));
-    });
+void Pump::close_stream() {
+    const Instant now = loop_.now();
+    overlay_->node(now)->close_stream(now);
+    drain();
+}
+
+void Pump::wait_until(std::function<bool()> is_over, Instant until, std::function<void()> done) {
+    if (is_over() || loop_.now() >= until) return done();
+    // The call replaces the timer that holds this function, so it takes over what that captured.
+    farewell_timer_ = runtime::Timer(
+        loop_, [this, is_over = std::move(is_over), until, done = std::move(done)]() mutable {
+            wait_until(std::move(is_over), until, std::move(done));
+        });
     farewell_timer_.arm(loop_.now() + kFarewellPoll);
 }
 
@@ -374,6 +391,11 @@ void Pump::perform(Instant now) {
                                                 fmt::format("{:016x}", view.fingerprint)});
                 },
                 [&](overlay::Overlay::RecordChanged& changed) {
+                    const auto is_hidden = [](const wire::StateItem& item) {
+                        return item.key == protocol::kStreamsKey;
+                    };
+                    if (std::erase_if(changed.items, is_hidden) > 0 && changed.items.empty())
+                        return;
                     parts_->snapshots.record_ages().changed(now, changed.member, changed.items);
                     control::LogItem::Record record{changed.member, {}, changed.version.value()};
                     for (wire::StateItem& item : changed.items) {
@@ -392,9 +414,10 @@ void Pump::perform(Instant now) {
                                        overlay_->settings().name, id_text(liar.member));
                 },
                 [&](overlay::Overlay::EventGap& gap) {
-                    note(control::LogItem::Gap{id_text(gap.stream.publisher),
-                                               gap.stream.epoch.value(), gap.first.value(),
-                                               gap.last.value(), gap.stream.channel});
+                    note(overlay::log_gap_of(gap, parts_->context.log_clock_lead()));
+                },
+                [&](const overlay::Overlay::EventMark& mark) {
+                    note(overlay::log_gap_of(mark, parts_->context.log_clock_lead()));
                 },
                 [&](overlay::Overlay::Gathered& gathered) {
                     if (parts_->named_queries.on_gathered(gathered)) return;

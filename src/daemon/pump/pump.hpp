@@ -71,6 +71,7 @@ public:
     void relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets) override;
     void snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) override;
     void leave(std::function<void()> done) override;
+    void close_stream() override;
     [[nodiscard]] const Endpoint& bound() const override;
     void when_written(std::move_only_function<void(Outcome<void>)> done) override;
 
@@ -140,7 +141,8 @@ private:
     void note(control::LogItem::What what);
     void tell_retention();
     [[nodiscard]] control::MemberView view_of_change(const protocol::MemberChange& change) const;
-    void wait_for_farewell(Instant until, std::function<void()> done);
+    /// Calls `done` as soon as `is_over`, and at `until` at the latest.
+    void wait_until(std::function<bool()> is_over, Instant until, std::function<void()> done);
 
     runtime::Loop& loop_;
     runtime::Resolver& resolver_;

@@ -28,6 +28,12 @@ struct PumpContext {
     void drain_change() const {
         writes.collect([this] { drain(); });
     }
+    /// How far the clock of the log is ahead of that of the loop. The order of the two readings
+    /// makes sure that no event looks older than it is.
+    [[nodiscard]] Duration log_clock_lead() const {
+        const Instant now = loop.now();
+        return runtime::boot_now() - now;
+    }
     /// Passes the civil time at `now` to the overlay.
     void sync_wall_clock(Instant now) const {
         overlay.node(now)->set_wall(now, runtime::wall_microseconds());

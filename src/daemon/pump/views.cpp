@@ -7,6 +7,7 @@
 #include "overlay/admin/rollout.hpp"
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
+#include "protocol/records/reserved_keys.hpp"
 
 namespace grapevine::daemon {
 
@@ -131,7 +132,8 @@ control::RecordView view_of(MemberId member, const protocol::Record* record) {
     if (record == nullptr) return view;
     view.version = record->version.value();
     for (const auto& [key, item] : record->items) {
-        if (!item.is_tombstone) view.items.push_back({key, item.value, item.version.value()});
+        if (item.is_tombstone || key == protocol::kStreamsKey) continue;
+        view.items.push_back({key, item.value, item.version.value()});
     }
     return view;
 }

@@ -33,8 +33,8 @@ void Causal::offer(Instant now, SharedEvent event) {
 void Causal::offer(Instant now, const wire::StreamId& stream, Item item) {
     auto queue = queues_.find(stream);
     if (queue == queues_.end()) {
-        const EventKey* unmet = first_unmet(item);
-        if (unmet == nullptr) {
+        const auto unmet = first_unmet(item);
+        if (!unmet) {
             tell(item, false);
             wake(stream);
             return;
@@ -59,14 +59,14 @@ bool Causal::is_told(const EventKey& event) const {
     return has_passed_(event);
 }
 
-const EventKey* Causal::first_unmet(const Item& item) const {
+std::optional<EventKey> Causal::first_unmet(const Item& item) const {
     const auto* event = std::get_if<SharedEvent>(&item);
-    if (event == nullptr) return nullptr;
+    if (event == nullptr) return std::nullopt;
     for (const EventKey& dependency : (*event)->after) {
         if (dependency.stream == (*event)->stream) continue;
-        if (!is_told(dependency)) return &dependency;
+        if (!is_told(dependency)) return dependency;
     }
-    return nullptr;
+    return predecessor_ ? predecessor_((*event)->stream) : std::nullopt;
 }
 
 void Causal::block(Queues::iterator queue, const wire::StreamId& on) {
@@ -83,6 +83,7 @@ void Causal::unblock(Queues::iterator queue) {
 
 void Causal::tell(const Item& item, bool is_unknown) {
     if (const auto* event = std::get_if<SharedEvent>(&item)) {
+        is_unknown = is_unknown && !(*event)->after.empty();
         if (is_unknown) ++counters_.unknown;
         outbox_.push(Deliver{*event, is_unknown});
     } else {
@@ -102,7 +103,7 @@ void Causal::tell_first(Queues::iterator queue, bool is_unknown) {
 
 void Causal::release(Queues::iterator queue) {
     while (!queue->second.items.empty()) {
-        if (const EventKey* unmet = first_unmet(queue->second.items.front().item)) {
+        if (const auto unmet = first_unmet(queue->second.items.front().item)) {
             block(queue, unmet->stream);
             return;
         }
@@ -162,7 +163,7 @@ void Causal::check_invariants() const {
         }
         count += queue.items.size();
         // All items that could be delivered were delivered.
-        assert(first_unmet(queue.items.front().item) != nullptr);
+        assert(first_unmet(queue.items.front().item));
     }
     assert(timers_.size() == queues_.size());
     assert(count == waiting_count_ && count <= kCausalWaitingMax);

@@ -57,6 +57,8 @@ public:
         wire::StreamId stream;
         EventSequence first;
         EventSequence last;
+        /// If these were the last events before a restart of the publisher: when they existed.
+        std::optional<Instant> ended_at{};
     };
     using Action = std::variant<Deliver, Gap>;
 
@@ -70,8 +72,14 @@ public:
     /// or if we do not follow the stream.
     using HasPassed = std::function<bool(const EventKey&)>;
 
-    Causal(Duration patience, HasPassed has_passed)
-        : patience_(patience), has_passed_(std::move(has_passed)) {}
+    /// An event of an earlier epoch of the same publisher that is known, and not yet delivered.
+    /// All events of this stream depend on it.
+    using Predecessor = std::function<std::optional<EventKey>(wire::StreamId)>;
+
+    Causal(Duration patience, HasPassed has_passed, Predecessor predecessor = {})
+        : patience_(patience),
+          has_passed_(std::move(has_passed)),
+          predecessor_(std::move(predecessor)) {}
 
     /// Takes the next event of a stream, or the next gap in it, in the order of the stream. They
     /// are delivered in that order.
@@ -106,7 +114,7 @@ private:
     using Queues = std::map<wire::StreamId, Queue>;
 
     void offer(Instant now, const wire::StreamId& stream, Item item);
-    [[nodiscard]] const EventKey* first_unmet(const Item& item) const;
+    [[nodiscard]] std::optional<EventKey> first_unmet(const Item& item) const;
     void block(Queues::iterator queue, const wire::StreamId& on);
     void unblock(Queues::iterator queue);
     /// Delivers the first item of `queue`.
@@ -120,6 +128,7 @@ private:
 
     Duration patience_;
     HasPassed has_passed_;
+    Predecessor predecessor_;
     Queues queues_;
     /// By the stream that blocks them: the queues to check when that stream advances.
     std::map<wire::StreamId, std::set<wire::StreamId>> blocked_;

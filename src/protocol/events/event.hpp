@@ -30,6 +30,8 @@ struct Event {
     /// Events that subscribers must see before it, and their size in `payload` (causal.hpp).
     std::vector<EventKey> after{};
     std::size_t dependency_bytes = 0;
+    /// It was published at this time of our own clock, or earlier (age.hpp).
+    Instant existed_at = kNever;
 };
 using SharedEvent = std::shared_ptr<const Event>;
 

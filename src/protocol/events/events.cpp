@@ -92,8 +92,9 @@ Events::Events(MemberId self, Epoch epoch, ProtocolConfig config, const Peers& p
       retention_(config_.retention_age, config_.retention_bytes, 2 * config_.frontier_interval),
       pace_(pressure_interval()),
       traces_(config_.retention_age),
-      causal_(config_.causal_patience,
-              [this](const EventKey& event) { return has_passed(event); }) {
+      causal_(
+          config_.causal_patience, [this](const EventKey& event) { return has_passed(event); },
+          [this](wire::StreamId stream) { return unfinished_before(stream); }) {
     flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), Repair(self_), kNever, {}, {}});
     configure_window();
 }
@@ -126,6 +127,7 @@ Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string t
     const std::shared_ptr<Event> event = retention_.pool().make(std::move(payload));
     *event = {own_,           sequence,          wall, std::move(topic), std::move(event->payload),
               !after.empty(), options.is_traced, 0,    std::move(after), block.size()};
+    event->existed_at = now;
     flow.active_at = now;
     quiet_rounds_ = 0;
     pace_.published(now);
@@ -197,6 +199,7 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
             if (sequence == flow->repair.hole().first) flow->repair.refresh_hole(now);
             break;
         case Stream::Verdict::complete:
+            whole.event->existed_at = now - std::chrono::milliseconds(fragment.age_ms);
             // Events that we had to request are old, and others request them themselves. Sending
             // them on would cause several copies of all missed events after each partition.
             keep(now, whole.event);
@@ -239,6 +242,7 @@ void Events::settle(Instant now, Flow& flow) {
 }
 
 void Events::deliver_ready(Instant now, Flow& flow) {
+    const wire::StreamId id = flow.stream.id();
     while (auto ready = flow.stream.take(load_)) {
         // Our frontier advances, even if we gave up events: it may show others what they miss.
         flow.active_at = now_;
@@ -247,18 +251,23 @@ void Events::deliver_ready(Instant now, Flow& flow) {
             ++counters_.gaps;
             counters_.lost += lost->last - lost->first + 1;
             if (GV_MUTANT(silent_gap)) continue;
-            causal_.offer(
-                now, Gap{flow.stream.id(), EventSequence{lost->first}, EventSequence{lost->last}});
+            if (marks_.starts().contains(id)) mark_start(now, id, lost->first - 1);
+            Gap gap{id, EventSequence{lost->first}, EventSequence{lost->last}};
+            const StreamMarks::End* const end = find_value(marks_.ends(), id);
+            if (end != nullptr && end->last == lost->last) gap.ended_at = end->existed_at;
+            causal_.offer(now, gap);
             continue;
         }
         SharedEvent event = std::get<SharedEvent>(std::move(*ready));
+        if (marks_.starts().contains(id))
+            mark_start(now, id, event->sequence.value() - 1, event->existed_at);
         ++counters_.delivered;
         if (GV_MUTANT(deliver_twice) && event->sequence.value() % 8 == 0) {
             causal_.offer(now, event);
         }
         causal_.offer(now, std::move(event));
     }
-    causal_.moved(flow.stream.id());
+    causal_.moved(id);
     tell_subscribers();
 }
 
@@ -325,7 +334,10 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
         return nullptr;
     if (last == 0 && offer && offer->lowest > offer->highest && has_departed(id.publisher)) {
         // Its publisher may be alive, and unknown to us so far.
-        if (is_catching_up() && config_.has_frontier_digests) expired_.add(now, id, known);
+        if (is_catching_up() && config_.has_frontier_digests) {
+            expired_.add(now, id, known);
+            marks_.expect_start(id);
+        }
         return nullptr;
     }
     if (flows_.size() >= kStreamsMax && !make_room())
@@ -335,6 +347,7 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
     expired_.remove(id);
     if (last == 0 && (is_catching_up() || !config_.has_frontier_digests)) {
         start = Stream::Start::untold;
+        marks_.expect_start(id);
         // A fragment does not show which earlier events its sender retains: begin at 1, and skip to
         // the first retained event when a frontier shows it.
         if (replay_ == Replay::none) first = offer ? offer->highest.value() + 1 : sequence;
@@ -419,6 +432,7 @@ void Events::advance(Instant now) {
     now_ = std::max(now_, now);
     expire_retention(now);
     if (now >= expire_at_) expire_streams(now);
+    follow_ends(now);
     while (!timers_.empty() && timers_.begin()->first <= now) {
         Flow& flow = flows_.at(timers_.begin()->second);
         schedule(flow, kNever);
@@ -441,7 +455,8 @@ void Events::advance(Instant now) {
     frontier_at_ = now + jittered(random_, interval);
     // In a quiet overlay, one digest in eight intervals is enough to find rare losses.
     const bool is_quiet = !is_catching_up() && ++quiet_rounds_ > 10 && quiet_rounds_ % 8 != 0;
-    const bool has_any = flows_.size() > 1 || flows_.at(own_).stream.highest() > 0;
+    const bool has_any =
+        flows_.size() > 1 || flows_.at(own_).stream.highest() > 0 || !marks_.ends().empty();
     if (is_quiet || (!has_any && !is_catching_up())) return;
     const std::vector<MemberId> peer = peers_.pick(random_, 1, kNobody);
     if (!peer.empty()) exchange(now, peer.front());

@@ -29,6 +29,7 @@
 #include "protocol/events/retention.hpp"
 #include "protocol/events/send_window.hpp"
 #include "protocol/events/stream.hpp"
+#include "protocol/events/stream_marks.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/machine.hpp"
@@ -70,8 +71,8 @@ namespace grapevine::protocol {
 ///
 /// Order. One sequence per publisher and epoch over all its topics, so FIFO order holds across
 /// topics. A publisher that was restarted begins a new epoch at 1. Missing events of the old
-/// epoch are still repaired, and the two streams do not wait for each other. There is no order
-/// between publishers.
+/// epoch are still repaired, and the new one waits for those that we know of, for at most
+/// `causal_patience`. There is no order between publishers.
 ///
 /// Gaps. Lost events are always reported, once, as [first, last] in the place of the events. An
 /// event is given up in these cases:
@@ -94,6 +95,10 @@ namespace grapevine::protocol {
 /// its log again) or after the highest one (`Replay::none`), and events below the first
 /// delivered one are not reported as a gap. A stream that it first learns of later is new: it
 /// begins at 1, and what is missing is a gap.
+///
+/// Marks. Where such a stream begins for us is reported by a `StreamMark`, so that a subscriber
+/// that is older than the node can tell whether it has lost events. The ends that restarted
+/// publishers announce (stream_ends.hpp) give a gap in a stream that we follow, and else a mark.
 ///
 /// Expiry. A stream has *ended* if its publisher is no member now and none of its events is
 /// retained. No member begins to follow such a stream. Those that do follow it list it for
@@ -219,6 +224,14 @@ public:
         return std::max(pace_.left_behind(now), window_.left_behind(now));
     }
 
+    /// What `publisher` has announced. It may be ourselves, and may repeat earlier ends.
+    void take_ends(Instant now, MemberId publisher, std::vector<StreamEnd> ends);
+    void forget_ends(MemberId publisher) { marks_.forget(publisher); }
+    /// Before a stop: asks a few members whether they have our last event. The driver repeats this
+    /// until `is_handed_over`, or until it will wait no longer.
+    void hand_over(Instant now);
+    [[nodiscard]] bool is_handed_over() const { return !unconfirmed_ || unconfirmed_->empty(); }
+
     /// `section` is one of the sections of events.
     void handle(Instant now, MemberId from, const wire::Section& section);
 
@@ -236,7 +249,9 @@ public:
     void configure(Instant now, const ProtocolConfig& config);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
-    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
+    /// Marks come before the actions of the same input. Only channel 0 has some.
+    [[nodiscard]] std::optional<StreamMark> poll_mark() { return marks_.poll(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty() || marks_.has_actions(); }
     [[nodiscard]] Instant deadline() const;
 
     /// One number for all frontiers (wire::Summary::events), in any order. It covers only the
@@ -261,6 +276,8 @@ public:
     /// This many members must report that an event is gone, if none of them published it. Three,
     /// because members retain events for slightly different times; other values would work too.
     static constexpr std::size_t kDenialsMin = 3;
+    /// One would do, since the others repair from it. But it may be the next one to restart.
+    static constexpr std::size_t kHandOverCount = 3;
     static constexpr int kCatchUpIntervals = 3;
     /// We wait for an unreachable publisher this many times as long as `gap_patience`.
     static constexpr int kUnreachablePatience = 10;
@@ -337,6 +354,15 @@ private:
     }
     void schedule(Flow& flow, Instant due);
 
+    // events_ends.cpp: where streams begin and end
+    void follow_ends(Instant now);
+    /// True if nothing is left to do for this end.
+    bool approach_end(Instant now, wire::StreamId stream, const StreamMarks::End& end);
+    /// We will not get the events up to `last`.
+    void mark_start(Instant now, wire::StreamId stream, std::uint64_t last,
+                    Instant next_existed_at = kNever);
+    [[nodiscard]] std::optional<EventKey> unfinished_before(wire::StreamId stream) const;
+
     // events_repair.cpp: requests and answers
     void repair(Instant now, Flow& flow);
     [[nodiscard]] bool is_gone(const Flow& flow) const;
@@ -354,6 +380,7 @@ private:
     // events_pressure.cpp: reporting slow members to publishers
     void configure_window();
     void ask_receivers(Instant now);
+    void ask_for_frontier(MemberId member);
     [[nodiscard]] std::size_t window_bytes() const {
         return std::min(kWindowBytesMax, config_.retention_bytes / 8);
     }
@@ -389,6 +416,9 @@ private:
     std::function<bool(MemberId)> is_present_;
     Flows flows_;
     ExpiredStreams expired_;
+    StreamMarks marks_;
+    /// From the first `hand_over` on: the members that may lack our last event.
+    std::optional<std::vector<MemberId>> unconfirmed_;
     Instant expire_at_{};  ///< No deadline: the next `advance` after it is soon enough.
     std::set<std::pair<Instant, wire::StreamId>> timers_;
     Retention retention_;

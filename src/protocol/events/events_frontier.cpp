@@ -24,6 +24,7 @@ void Events::learn(Instant now, MemberId from, const Frontier& item) {
     if (item.stream == own_) {
         // No member can have more events of our stream than we have.
         if (highest > flow->stream.highest()) return drop_input(counters_.dropped_conflict);
+        if (unconfirmed_ && highest == flow->stream.highest()) std::erase(*unconfirmed_, from);
         return window_.confirmed(from, highest);
     }
     const bool is_empty = lowest > highest;
@@ -117,6 +118,7 @@ void Events::peer_joined(Instant now, MemberId peer) {
 void Events::peer_left(Instant now, MemberId peer) {
     spreader_->peer_left(now, peer);
     window_.forget(peer);
+    if (unconfirmed_) std::erase(*unconfirmed_, peer);
     if (const auto gathered = gathered_.find(peer); gathered != gathered_.end()) {
         gathered_count_ -= gathered->second.size();
         gathered_.erase(gathered);

@@ -38,12 +38,16 @@ void Events::ask_receivers(Instant now) {
     // would believe them that an event is gone. Otherwise it should fetch from them, not from us.
     const auto flood = retention_.flood(now);
     const bool is_only_source = flood && flood->bytes < 2 * window_bytes();
-    // Every release answers a request for an event that it lacks with its frontier.
-    const EventSequence unpublished{kFirstSequenceMax};
     for (const MemberId member : window_.advance(now)) {
         if (is_only_source) announce(member, {own_});
-        outbox_.push(Send{member, wire::EventRequest{own_, {{unpublished, unpublished, 0, 1}}}});
+        ask_for_frontier(member);
     }
+}
+
+void Events::ask_for_frontier(MemberId member) {
+    // Every release answers a request for an event that it lacks with its frontier.
+    const EventSequence unpublished{kFirstSequenceMax};
+    outbox_.push(Send{member, wire::EventRequest{own_, {{unpublished, unpublished, 0, 1}}}});
 }
 
 void Events::watch_backlog(Instant now, Flow& flow) {

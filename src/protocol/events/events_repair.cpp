@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/mutant.hpp"
+#include "protocol/events/age.hpp"
 #include "protocol/events/events.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/random_times.hpp"
@@ -89,7 +90,7 @@ Duration Events::patience(Instant now, const Flow& flow) const {
         repair.publisher_heard_at >= repair.hole().since + config_.repair_delay &&
         now - repair.publisher_heard_at <= config_.gap_patience;
     const wire::StreamId id = flow.stream.id();
-    const bool is_over = id.publisher == self_ || is_superseded(id);
+    const bool is_over = id.publisher == self_ || is_superseded(id) || marks_.ends().contains(id);
     const bool is_short = is_reachable || is_over;
     return is_short ? config_.gap_patience : kUnreachablePatience * config_.gap_patience;
 }
@@ -209,6 +210,9 @@ void Events::send_parts(MemberId to, const Event& event, std::uint16_t first, st
     const std::size_t total = event.payload->size();
     const std::uint16_t fragments = fragment_count_of(total);
     const std::size_t end = std::min<std::size_t>(fragments, std::size_t{first} + count);
+    const bool has_age = own_.channel == 0 && !GV_MUTANT(send_no_age);
+    std::uint32_t age_ms = has_age ? age_ms_of(now_, event.existed_at) : 0;
+    if (GV_MUTANT(overstate_age)) age_ms *= 4;
     for (std::size_t index = first; index < end && left > 0; ++index, --left) {
         const auto position = static_cast<std::uint16_t>(index);
         outbox_.push(Send{
@@ -216,7 +220,7 @@ void Events::send_parts(MemberId to, const Event& event, std::uint16_t first, st
                                     static_cast<std::uint32_t>(total), position, fragments,
                                     wire::Slice{event.payload, index * kFragmentBytesMax,
                                                 fragment_bytes_of(total, position)},
-                                    event.has_dependencies, event.is_traced, event.hops}});
+                                    event.has_dependencies, event.is_traced, event.hops, age_ms}});
     }
 }
 

@@ -137,7 +137,10 @@ TEST(Events, a_later_epoch_shows_that_the_old_publisher_is_gone) {
     Fixture f;
     f.hear(at(100s), MemberId{3}, fragment(2));
     f.hear(at(100s), MemberId{3}, fragment(1, {kPublisher, Epoch{2}}));
-    EXPECT_EQ(f.delivered.size(), 1U) << "the new epoch does not wait";
+    f.advance_to(at(100s) + f.config.causal_patience - 1ms);
+    EXPECT_TRUE(f.delivered.empty()) << "the order of a publisher holds over its restart";
+    f.advance_to(at(100s) + f.config.causal_patience);
+    EXPECT_EQ(f.delivered.size(), 1U) << "the new epoch does not wait for the gap";
     f.advance_to(at(100s) + f.config.gap_patience - 1ms);
     EXPECT_TRUE(f.gaps.empty());
     f.advance_to(at(100s) + f.config.gap_patience + 1s);

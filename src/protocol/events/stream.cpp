@@ -104,8 +104,9 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
     return Verdict::complete;
 }
 
-SharedEvent Stream::keep(const wire::EventFragment& fragment, std::shared_ptr<Event> event,
-                         std::uint8_t sender_hops, Load& load) {
+std::shared_ptr<Event> Stream::keep(const wire::EventFragment& fragment,
+                                    std::shared_ptr<Event> event, std::uint8_t sender_hops,
+                                    Load& load) {
     if (GV_MUTANT(mix_up_payloads) && fragment.sequence.value() % 4 == 0) {
         const auto mixed_up = std::make_shared<Bytes>(*event->payload);
         mixed_up->push_back(0);

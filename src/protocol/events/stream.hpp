@@ -76,7 +76,7 @@ public:
 
     /// An event of which all fragments have arrived.
     struct Completed {
-        SharedEvent event;
+        std::shared_ptr<Event> event;
         /// The member that sent a part without a request; kNobody if all parts were requested.
         MemberId pushed_by;
     };
@@ -93,6 +93,8 @@ public:
     void give_up(std::uint64_t last, Load& load);
     /// The next event or gap to report, in order; nothing while a hole comes first.
     std::optional<Ready> take(Load& load);
+    /// Its start is settled: each event that is given up from now on is in a gap.
+    void report_losses() { is_untold_ = false; }
     /// Our retention will soon drop this event: it is no longer offered.
     void withdrawn(std::uint64_t sequence);
     /// Subtracts this stream's share from `load`, before the stream is destroyed.
@@ -140,8 +142,8 @@ private:
     Verdict accept_part(const wire::EventFragment& fragment, MemberId pushed_by, Load& load,
                         EventPool& pool, Completed& completed);
     [[nodiscard]] bool has_room(const wire::EventFragment& fragment, const Load& load) const;
-    SharedEvent keep(const wire::EventFragment& fragment, std::shared_ptr<Event> event,
-                     std::uint8_t sender_hops, Load& load);
+    std::shared_ptr<Event> keep(const wire::EventFragment& fragment, std::shared_ptr<Event> event,
+                                std::uint8_t sender_hops, Load& load);
 
     wire::StreamId id_;
     std::uint64_t next_;

@@ -17,6 +17,8 @@ inline constexpr std::string_view kKeysKey = "gv.keys";
 inline constexpr std::string_view kWipedKey = "gv.wiped";
 /// Which configuration epoch the member uses, and how well it works (FORMAT.md, section 7.2).
 inline constexpr std::string_view kConfigKey = "gv.config";
+/// Where its earlier streams of events have ended (events/stream_ends.hpp). Users do not see it.
+inline constexpr std::string_view kStreamsKey = "gv.streams";
 
 inline bool is_reserved_key(std::string_view key) {
     return key.starts_with(kReservedPrefix);

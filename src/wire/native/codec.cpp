@@ -22,9 +22,11 @@ constexpr std::size_t kSectionFrameBytesMin = 2;
 constexpr std::size_t kBudgetBytes = kPacketBytesMax - kProofBytesMax;
 constexpr std::size_t kVarintBytesMax = 10;
 constexpr std::size_t kFrameBytes = 1 + 2;
-static_assert(kFrameBytes + 12 + 5 + kVarintBytesMax + 8 + varint_size(kTopicBytesMax) +
-                      kTopicBytesMax + 2 + varint_size(kEventBytesMax) +
-                      varint_size(kFragmentsMax) + kFragmentBytesMax <=
+// On channel 0, the number of the channel takes one byte, and the age six.
+static_assert(kFrameBytes + 12 + std::max(5, 1 + 6) + kVarintBytesMax + 8 +
+                      varint_size(kTopicBytesMax) + kTopicBytesMax + 2 +
+                      varint_size(kEventBytesMax) + varint_size(kFragmentsMax) +
+                      kFragmentBytesMax <=
                   kBudgetBytes,
               "the largest fragment fits a datagram with a proof");
 static_assert(kFrameBytes + 4 + 1 + varint_size(kEncodedRecordBytesMax) + kEncodedRecordBytesMax <=
@@ -68,7 +70,22 @@ std::optional<Error> write_section(Bytes& out, const Section& section) {
     writer.varint("section.length", size);
     std::visit([&](const auto& alternative) { fields(writer, alternative); }, section);
     assert(writer.error() || writer.output().is_full());
+    if (const std::uint32_t age_ms = age_after(section); age_ms > 0) {
+        FieldWriter age{Writer(out)};
+        age.fixed("section.type", SectionType::event_age);
+        age.varint("section.length", sizeof(age_ms));
+        age.fixed("event_age.age_ms", age_ms);
+    }
     return writer.error();
+}
+
+/// Gives the age to the fragment before it. False if the section is to be skipped.
+bool read_age(ByteView body, Packet& packet) {
+    auto* const fragment = packet.empty() ? nullptr : std::get_if<EventFragment>(&packet.back());
+    if (fragment == nullptr || fragment->age_ms > 0 || body.size() != sizeof(fragment->age_ms))
+        return false;
+    fragment->age_ms = *Reader(body).integer<std::uint32_t>("event_age.age_ms");
+    return fragment->age_ms > 0;
 }
 
 Result<void> check_padding(ByteView body) {
@@ -155,6 +172,7 @@ Result<void> decode_into(Decoded& decoded, ByteView bytes,
             decoded.padding_bytes += reader.position() - start;
             continue;
         }
+        if (type == to_bits(SectionType::event_age) && read_age(body, decoded.packet)) continue;
         if (type >= kSkippable) {
             if (type == to_bits(SectionType::admission))
                 decoded.admission.assign(body.begin(), body.end());

@@ -55,6 +55,7 @@ enum class SectionType : std::uint8_t {
     admission = 0x82,
     introduction = 0x83,
     host_register = 0x84,
+    event_age = 0x85,
 };
 
 /// The first byte of a record: its format. The signature covers it, so that nothing else that the

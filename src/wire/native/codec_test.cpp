@@ -4,6 +4,7 @@
 
 #include "base/limits.hpp"
 #include "wire/limits.hpp"
+#include "wire/size.hpp"
 #include "wire/testing/samples.hpp"
 
 namespace grapevine::wire::native::codec_test {
@@ -18,6 +19,18 @@ constexpr std::size_t kKinds = std::variant_size_v<Section>;
 
 Bytes encode_one(const Section& section) {
     return encode({section});
+}
+
+TEST(Codec, the_age_of_an_event_follows_it_in_a_section_that_old_members_skip) {
+    EventFragment fragment{{MemberId(1), Epoch(2)}, EventSequence(3), {}, "t"};
+    Bytes expected = encode({fragment});
+    const Bytes age{0x85, 4, 0, 0, 1, 2};
+    expected.insert(expected.end(), age.begin(), age.end());
+    fragment.age_ms = 258;
+    EXPECT_EQ(encode({fragment}), expected);
+    EXPECT_EQ(encoded_size(Section(fragment)), expected.size());
+    EXPECT_EQ(std::get<EventFragment>(decode(expected).value().packet.at(0)), fragment);
+    EXPECT_EQ(decode(age).value().skipped_count, 1U);
 }
 
 TEST(Codec, every_section_survives_the_wire_and_takes_the_size_it_said) {

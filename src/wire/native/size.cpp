@@ -11,7 +11,8 @@ std::size_t encoded_body_size(const Section& section) {
 
 std::size_t encoded_size(const Section& section) {
     const std::size_t size = encoded_body_size(section);
-    return 1 + varint_size(size) + size;
+    const std::size_t age_bytes = age_after(section) > 0 ? 2 + sizeof(EventFragment::age_ms) : 0;
+    return 1 + varint_size(size) + size + age_bytes;
 }
 
 template <typename Part>

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace grapevine::cli {
+namespace grapevine::control {
 
 /// The cursor of a subscription in a session, put together from its items
 /// (docs/reference/sessions.md). It has no more entries than the daemon's, apart from those that
@@ -28,4 +28,4 @@ private:
     std::map<std::string, std::list<std::string>::iterator> by_stream_;
 };
 
-}  // namespace grapevine::cli
+}  // namespace grapevine::control

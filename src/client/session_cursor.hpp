@@ -7,10 +7,10 @@
 #include <string_view>
 #include <tuple>
 
-#include "api/text.hpp"
+#include "client/cursor.hpp"
 #include "control/event_id.hpp"
 
-namespace grapevine::api {
+namespace grapevine::client {
 
 /// A position that is valid at every daemon of an overlay, also after restarts: a position in one
 /// log, and the last sequence that the reader has passed in each publisher's stream.
@@ -30,6 +30,9 @@ public:
     /// The reader gets no item for `id`, which it has passed. The next `change` names its stream:
     /// otherwise a reader that continues from there would see a jump, and be told of a gap.
     void hold_back(const control::EventId& id);
+    /// The last sequence that was passed in the stream of `id`, or 0.
+    [[nodiscard]] std::uint64_t passed(const control::EventId& id) const;
+    [[nodiscard]] bool has_held_back() const { return !held_back_.empty(); }
     [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
 
     [[nodiscard]] std::string text() const;
@@ -55,4 +58,4 @@ private:
     std::string change_;
 };
 
-}  // namespace grapevine::api
+}  // namespace grapevine::client

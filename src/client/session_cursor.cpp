@@ -1,4 +1,4 @@
-#include "api/sessions/session_cursor.hpp"
+#include "client/session_cursor.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "api/json/decode.hpp"
-#include "api/limits.hpp"
+#include "base/text.hpp"
+#include "client/limits.hpp"
 
-namespace grapevine::api {
+namespace grapevine::client {
 namespace {
 
 std::optional<control::EventId> parse_stream_entry(std::string_view entry) {
@@ -46,7 +46,11 @@ Outcome<SessionCursor> SessionCursor::parse(std::string_view text) {
         return cursor;
     }
     std::optional<Cursor> position;
-    for (const std::string_view entry : split_list(text)) {
+    while (!text.empty()) {
+        const std::size_t size = std::min(text.find(','), text.size());
+        const std::string_view entry = trim(text.substr(0, size));
+        text.remove_prefix(std::min(text.size(), size + 1));
+        if (entry.empty()) continue;
         if (entry.starts_with("at:")) {
             position = GV_TRY(parse_cursor(entry.substr(3), "cursor"));
         } else if (const auto id = parse_stream_entry(entry)) {
@@ -64,11 +68,16 @@ std::uint64_t SessionCursor::pass(const control::EventId& id) {
     // In a gossiperl overlay sequences count what one daemon has seen, and name no event.
     if (id.epoch == 0) return 0;
     const auto known = streams_.find(name_of_stream(id));
-    Passed& passed = known != streams_.end() ? known->second : streams_[name_of_stream(id)];
-    const std::uint64_t before = passed.sequence;
-    passed = {std::max(before, id.sequence), at.offset};
+    Passed& entry = known != streams_.end() ? known->second : streams_[name_of_stream(id)];
+    const std::uint64_t before = entry.sequence;
+    entry = {std::max(before, id.sequence), at.offset};
     if (streams_.size() > kCursorStreamsMax) forget_idle_streams();
     return before;
+}
+
+std::uint64_t SessionCursor::passed(const control::EventId& id) const {
+    const auto known = streams_.find(name_of_stream(id));
+    return known == streams_.end() ? 0 : known->second.sequence;
 }
 
 /// A quarter at once, so that the cost of sorting is shared by many new streams.
@@ -111,4 +120,4 @@ const std::string& SessionCursor::change(const control::EventId& id) {
     return change_;
 }
 
-}  // namespace grapevine::api
+}  // namespace grapevine::client

@@ -1,10 +1,10 @@
-#include "cli/subscription_cursor.hpp"
+#include "control/subscription_cursor.hpp"
 
 #include <algorithm>
 #include <set>
 #include <vector>
 
-namespace grapevine::cli {
+namespace grapevine::control {
 namespace {
 
 std::vector<std::string_view> cursor_entries(std::string_view text) {
@@ -55,4 +55,4 @@ std::string SubscriptionCursor::text(std::size_t streams_max) const {
     return all;
 }
 
-}  // namespace grapevine::cli
+}  // namespace grapevine::control

@@ -1,0 +1,205 @@
+#include "client/log_reader.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "base/mutant.hpp"
+
+namespace grapevine::client {
+
+using control::LogItem;
+
+LogReader::LogReader(const std::shared_ptr<control::Log>& log, control::Log::Filter filter,
+                     const ReaderStart& start, Memory memory)
+    : log_(log),
+      interest_(filter.topics.empty() ? nullptr : log->want(filter.topics)),
+      memory_(memory),
+      filter_(std::move(filter)),
+      noticed_until_(log->now()) {
+    if (has_sequences() && !filter_.topics.empty()) {
+        topics_ = TopicFilter::parse(filter_.topics).value_or(TopicFilter());
+        filter_.topics = {">"};
+    }
+    cursor_.at = {log->life(), log->oldest()};
+    if (!start.cursor) {
+        if (start.from == ReaderStart::From::oldest) return;
+        began_at_ = noticed_until_;
+        skip_to(log->next());
+        return;
+    }
+    const Cursor& at = start.cursor->at;
+    has_lost_position_ = at.life != log->life() || at.offset > log->next();
+    if (has_sequences()) cursor_ = *start.cursor;
+    if (has_lost_position_) return;
+    noticed_until_ = log->born_at();
+    if (!cursor_.has_streams()) skip_to(at.offset);
+}
+
+/// Earlier events must be in the cursor, or they would be delivered after a restart.
+void LogReader::skip_to(std::uint64_t offset) {
+    constexpr std::size_t kStepItems = 1000;  // Nothing special in this value.
+    cursor_.at.offset = offset;
+    if (topics_.is_empty()) return;
+    for (const control::Log::StreamTail& tail : log_->tails()) {
+        if (tail.offset < offset) cursor_.pass(tail.last);
+    }
+    for (std::uint64_t next = log_->oldest(); next < offset;) {
+        const auto page = log_->read(next, {filter_.topics}, kStepItems, SIZE_MAX);
+        for (const auto& item : page.items) {
+            if (item->offset >= offset) break;
+            if (const auto* const event = std::get_if<LogItem::Event>(&item->what)) {
+                cursor_.pass({event->publisher, event->epoch, event->sequence, event->channel});
+            } else if (const auto* const gap = std::get_if<Gap>(&item->what);
+                       gap && gap->last > 0) {
+                cursor_.pass({gap->publisher, gap->epoch, gap->last, gap->channel});
+            }
+        }
+        next = page.next;
+    }
+}
+
+bool LogReader::read(std::size_t items_max, std::size_t bytes_max, Sink& sink) {
+    sink_ = &sink;
+    has_items_ = false;
+    if (std::exchange(has_lost_position_, false)) resume();
+    // A page can be a stretch of which the subscriber gets nothing: go on until it gets something.
+    while (!is_at_end()) {
+        log_->read_into(page_, offset(), filter_, items_max, bytes_max);
+        if (page_.missed > 0) take_overrun();
+        for (const auto& item : page_.items) take(*item);
+        page_.items.clear();
+        cursor_.at.offset = page_.next;
+        if (has_items_) break;
+    }
+    sink_ = nullptr;
+    return has_items_;
+}
+
+void LogReader::resume() {
+    cursor_.at = {log_->life(), log_->oldest()};
+    const auto is_passed = [this](const control::Log::StreamTail& tail) {
+        return tail.dropped <= cursor_.passed(tail.last);
+    };
+    emit(
+        Missed{.cause = Missed::Cause::daemon_restart,
+               .is_covered = !topics_.is_empty() && std::ranges::all_of(log_->tails(), is_passed)});
+    pass_dropped_streams();
+}
+
+void LogReader::take_overrun() {
+    const bool is_covered = !topics_.is_empty() && offset() >= log_->events_whole_from();
+    cursor_.at.offset += page_.missed;
+    // Some of the missed items can lie between those of the page.
+    if (!page_.items.empty()) cursor_.at.offset = std::min(offset(), page_.items.front()->offset);
+    emit(Missed{Missed::Cause::overrun, page_.missed, is_covered});
+    pass_dropped_streams();
+}
+
+/// No later event may come that would move the cursor in these streams, and the same loss would be
+/// reported again after each restart.
+void LogReader::pass_dropped_streams() {
+    if (topics_.is_empty()) return;
+    for (const auto& [last, last_offset, dropped, seen_at] : log_->tails()) {
+        if (last_offset >= offset()) continue;
+        const std::uint64_t before = cursor_.pass(last);
+        if (before == 0) {
+            withhold(last, Position::due);
+        } else if (before < last.sequence) {
+            emit_gap(seen_at, {last.publisher, last.epoch, before + 1, last.sequence});
+        }
+    }
+}
+
+void LogReader::take(const LogItem& item) {
+    cursor_.at.offset = item.offset + 1;
+    if (const auto* const event = std::get_if<LogItem::Event>(&item.what))
+        return take_event(item, *event);
+    if (const auto* const gap = std::get_if<Gap>(&item.what)) return take_gap(item.seen_at, *gap);
+    const auto* const group = std::get_if<LogItem::Members>(&item.what);
+    if (group == nullptr || !has_sequences()) return emit(item);
+    for (const control::MemberView& member : group->members) {
+        // A reader that stops within the group gets all of it again.
+        cursor_.at.offset = item.offset + (&member == &group->members.back() ? 1 : 0);
+        emit(LogItem{0, item.seen_at, LogItem::Member{group->kind, member}});
+    }
+}
+
+void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {
+    const bool is_older = event.existed_at < began_at_;
+    if (!has_sequences()) {
+        if (!is_older) emit(item);
+        return;
+    }
+    id_.publisher = event.publisher;
+    id_ = {std::move(id_.publisher), event.epoch, event.sequence, event.channel};
+    const std::uint64_t before = cursor_.pass(id_);
+    if (event.sequence <= before && !GV_MUTANT(repeat_after_restart)) return;
+    if (before != 0 && event.sequence > before + 1 && !is_older) {
+        // A reader that stops after the gap must still get the event.
+        cursor_.at.offset = item.offset;
+        emit_gap(item.seen_at,
+                 {event.publisher, event.epoch, before + 1, event.sequence - 1, event.channel});
+        cursor_.at.offset = item.offset + 1;
+    }
+    if (!topics_.matches(event.topic)) return cursor_.hold_back(id_);
+    if (is_older) return withhold(id_, Position::due);
+    emit(item, &id_);
+}
+
+void LogReader::take_gap(WallTime seen_at, Gap gap) {
+    const bool is_noticed = gap.existed_at < noticed_until_;
+    if (gap.kind == Gap::Kind::broken) {
+        if (!is_noticed) emit(Missed{Missed::Cause::publisher_restart});
+        return;
+    }
+    const control::EventId last{gap.publisher, gap.epoch, gap.last, gap.channel};
+    const std::uint64_t before = has_sequences() ? cursor_.pass(last) : 0;
+    if (before >= gap.last) return;
+    if (gap.existed_at < began_at_) return withhold(last, Position::due);
+    if (before > 0) gap.first = before + 1;
+    if (before > 0 || gap.kind == Gap::Kind::lost) return emit_gap(seen_at, gap);
+    const Position position = gap.is_by_restart ? Position::due : Position::doubtful;
+    if (is_noticed) return withhold(last, position);
+    if (gap.kind == Gap::Kind::ended) {
+        position_ = std::max(position_, position);
+        gap.is_by_restart = true;
+        return emit_gap(seen_at, gap);
+    }
+    cursor_.hold_back(last);
+    noticed_until_ = log_->now();
+    emit(Missed{Missed::Cause::late_contact});
+}
+
+void LogReader::withhold(const control::EventId& id, Position position) {
+    cursor_.hold_back(id);
+    position_ = std::max(position_, position);
+}
+
+void LogReader::emit(const LogItem& item, const control::EventId* id) {
+    has_items_ = true;
+    sink_->take(item, cursor_of_item(id));
+}
+
+void LogReader::emit(const Missed& missed) {
+    has_items_ = true;
+    sink_->take(missed, cursor_of_item(nullptr));
+}
+
+void LogReader::emit_gap(WallTime seen_at, const Gap& gap) {
+    const control::EventId last{gap.publisher, gap.epoch, gap.last, gap.channel};
+    emit(LogItem{0, seen_at, gap}, &last);
+}
+
+std::string_view LogReader::cursor_of_item(const control::EventId* id) {
+    if (has_sequences()) return id != nullptr ? cursor_.change(*id) : cursor_.change();
+    position_text_.clear();
+    append_cursor(position_text_, cursor_.at.life, offset());
+    return position_text_;
+}
+
+std::string LogReader::cursor() const {
+    return has_sequences() ? cursor_.text() : to_string(cursor_.at);
+}
+
+}  // namespace grapevine::client

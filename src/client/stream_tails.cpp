@@ -1,0 +1,79 @@
+#include "client/stream_tails.hpp"
+
+#include <algorithm>
+#include <optional>
+
+#include "client/limits.hpp"
+
+namespace grapevine::client {
+namespace {
+
+struct StreamPlace {
+    std::tuple<const std::uint32_t&, const std::string&, const std::uint32_t&> stream;
+    std::uint64_t sequence = 0;
+    bool is_broken = false;
+};
+
+/// Of an event, or of the last event of a gap. Sequences of a gossiperl overlay name no event.
+std::optional<StreamPlace> place_of(const control::LogItem& item) {
+    using Gap = control::LogItem::Gap;
+    if (const auto* const gap = std::get_if<Gap>(&item.what)) {
+        return StreamPlace{std::tie(gap->epoch, gap->publisher, gap->channel), gap->last,
+                           gap->kind == Gap::Kind::broken};
+    }
+    const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
+    if (event == nullptr || event->epoch == 0) return std::nullopt;
+    return StreamPlace{std::tie(event->epoch, event->publisher, event->channel), event->sequence};
+}
+
+}  // namespace
+
+void StreamTails::add(control::LogItem& item) {
+    const auto place = place_of(item);
+    if (!place) return;
+    const auto known = tails_.find(place->stream);
+    Tail& tail = known != tails_.end() ? known->second : tails_[place->stream];
+    auto* const gap = std::get_if<control::LogItem::Gap>(&item.what);
+    if (gap != nullptr && gap->kind != control::LogItem::Gap::Kind::lost)
+        gap->first = tail.last + 1;
+    tail.last = std::max(tail.last, place->sequence);
+    tail.offset = item.offset;
+    tail.seen_at = item.seen_at;
+    tail.is_broken |= place->is_broken;
+    if (tails_.size() > kCursorStreamsMax) forget_idle();
+}
+
+void StreamTails::forget_idle() {
+    std::vector<std::uint64_t> offsets;
+    offsets.reserve(tails_.size());
+    for (const auto& [stream, tail] : tails_) offsets.push_back(tail.offset);
+    const auto first_kept = offsets.begin() + kCursorStreamsMax / 4;
+    std::ranges::nth_element(offsets, first_kept);
+    std::erase_if(tails_, [&](const auto& each) { return each.second.offset < *first_kept; });
+}
+
+void StreamTails::drop(const control::LogItem& item) {
+    const auto place = place_of(item);
+    const auto known = place ? tails_.find(place->stream) : tails_.end();
+    if (known != tails_.end())
+        known->second.dropped = std::max(known->second.dropped, place->sequence);
+}
+
+bool StreamTails::has(const control::LogItem& item) const {
+    const auto place = place_of(item);
+    const auto known = place ? tails_.find(place->stream) : tails_.end();
+    if (known == tails_.end()) return false;
+    return place->is_broken ? known->second.is_broken : place->sequence <= known->second.last;
+}
+
+std::vector<control::Log::StreamTail> StreamTails::list() const {
+    std::vector<control::Log::StreamTail> all;
+    for (const auto& [stream, tail] : tails_) {
+        const auto& [epoch, publisher, channel] = stream;
+        if (channel == 0 && tail.last > 0)
+            all.push_back({{publisher, epoch, tail.last}, tail.offset, tail.dropped, tail.seen_at});
+    }
+    return all;
+}
+
+}  // namespace grapevine::client

@@ -1,0 +1,15 @@
+#include <gtest/gtest.h>
+
+#include "sim/testing/subscriber_days.hpp"
+#include "support/seeds.hpp"
+
+namespace grapevine::sim::subscribers_test {
+namespace {
+
+TEST(Subscribers, get_each_later_event_once_or_a_notice_through_restarts) {
+    grapevine::testing::for_each_seed(
+        24, [](std::uint64_t seed) { EXPECT_EQ(subscriber_days(seed), ""); });
+}
+
+}  // namespace
+}  // namespace grapevine::sim::subscribers_test
