@@ -107,6 +107,9 @@ struct GroupSpec {
 };
 
 /// With `topics` it handles events, with `query` queries, otherwise changes of `reads`.
+/// When a handler of events runs with the reason `missed`.
+enum class OnMissed : std::uint8_t { automatic, always, never };
+
 struct HandlerSpec {
     std::string name;  ///< Handlers of one name run one at a time.
     std::string id;    ///< Unique; one handler of Serf becomes several here.
@@ -121,6 +124,7 @@ struct HandlerSpec {
     bool is_announced = false;
     bool is_serf = false;
     Texts serf_events;  ///< Of members: "member-join", ...
+    OnMissed on_missed = OnMissed::automatic;
 };
 
 struct Config {

@@ -1,120 +1,154 @@
+#include <algorithm>
 #include <fmt/core.h>
 
+#include "render/event_place.hpp"
+#include "render/event_progress.hpp"
 #include "render/handler.hpp"
 #include "render/limits.hpp"
 #include "render/serf.hpp"
 
-// Handlers on events. The daemon's log is their queue: after a failure they read again from their
-// cursor, and the daemon reports what it no longer has. A cursor ends with the daemon, so they also
-// keep the last sequence of each publisher, and skip what a restarted daemon delivers again.
+// Handlers on events. The daemon's log is their queue: after a failure they subscribe again with
+// their cursor, and the daemon leaves out what they have had and reports what it no longer has.
 namespace grapevine::render {
 namespace {
 
-std::string publisher_of(const Item& item) {
-    return fmt::format("{}-{}-{}", string_at(item.data, "publisher"), number_at(item.data, "epoch"),
-                       number_at(item.data, "channel"));
-}
-
-std::int64_t sequence_of(const Item& item) {
-    return number_at(item.data, item.kind == "gap" ? "last" : "sequence");
-}
-
-bool is_behind(const Item& item, const json::value& positions) {
-    return item.kind != "missed" && sequence_of(item) <= number_at(positions, publisher_of(item));
-}
+/// Of the progress of one host in the shared map: far longer than events are retained.
+constexpr Duration kProgressLifetime = std::chrono::hours(24);
 
 class EventHandler final : public Handler {
 public:
     EventHandler(Context& context, const HandlerSpec& spec, Feed& feed, const json::value& saved)
-        : Handler(context, spec, feed) {
-        const json::value& state = value_at(saved, saved_name());
-        cursor_ = read_cursor_ = string_at(state, "cursor");
-        first_start_ms_ = number_at(state, "first_start_ms");
-        positions_ = table_at(state, "positions");
-    }
+        : Handler(context, spec, feed),
+          done_(value_at(saved, saved_name())),
+          read_(done_.save()),
+          progress_(value_at(value_at(saved, saved_name()), "positions")),
+          has_channels_(truth_at(value_at(saved, saved_name()), "has_channels")) {}
 
 private:
+    enum class Work : std::uint8_t { nothing, event, missed };
     struct Waiting {
         Item item;
+        Work work = Work::nothing;
         Instant since;
     };
 
     void listen() override {
+        watch_line();
         if (has_failed_) {
             if (!context_.moment.has_come(retry_at_)) return;
             has_failed_ = false;
             stream_.reset();
             waiting_.clear();
-            read_cursor_ = cursor_;
+            read_ = EventPlace(done_.save());
         }
+        bool has_moved = false;
         while (stream_ && waiting_.size() < kHandlerEventsMax) {
             auto item = stream_->next();
             if (!item) break;
-            take(*std::move(item));
+            if (item->kind == "ended") continue;
+            if (item->kind == "paused") stream_.reset();
+            const Work work = work_of(*item);
+            if (work != Work::nothing) pace_.note_change(context_.moment.now);
+            if (work != Work::nothing || !waiting_.empty()) {
+                waiting_.push_back({*std::move(item), work, context_.moment.now});
+            } else {
+                done_.pass(*item, context_.moment.wall);
+                has_moved = true;
+            }
         }
-        Request request{"GET", "/events"};
-        for (const std::string& topic : spec_.topics) request.query.push_back({"topic", topic});
-        if (!read_cursor_.empty()) request.query.push_back({"cursor", read_cursor_});
-        is_opening_ |= !stream_;
-        keep_stream(request);
+        if (has_moved) keep();
+        if (!needs_stream()) return;
+        json::object wanted{{"topics", json::array(spec_.topics.begin(), spec_.topics.end())}};
+        if (const std::string cursor = read_.cursor(); !cursor.empty()) wanted["cursor"] = cursor;
+        stream_ = context_.system.subscribe(wanted);
     }
 
-    void take(Item item) {
-        if (cursor_.empty()) {
-            cursor_ = read_cursor_ = item.cursor;
-            first_start_ms_ = context_.moment.wall.unix_ms;
-            keep();
+    Work work_of(const Item& item) {
+        Loss loss = read_.pass(item, context_.moment.wall);
+        const bool is_of_channel = number_at(item.data, "channel") != 0;
+        if (item.kind == "event") {
+            has_channels_ |= is_of_channel;
+            return read_.is_before_start(item) ? Work::nothing : Work::event;
         }
-        // The cursor that opens a stream is already behind the `missed` that may follow it.
-        if (std::exchange(is_opening_, false) || item.kind == "ended") return;
-        read_cursor_ = item.cursor;
-        // Only a restarted daemon delivers events that are older than this handler.
-        if (value_at(item.data, "reason") == "unknown_position") has_daemon_restarted_ = true;
-        const bool is_before_us = has_daemon_restarted_ && item.kind == "event" &&
-                                  number_at(item.data, "published_at_ms") < first_start_ms_;
-        if (!item.kind.empty() && !is_before_us && !is_behind(item, positions_)) {
-            waiting_.push_back({std::move(item), context_.moment.now});
-            pace_.note_change(context_.moment.now);
-        } else if (waiting_.empty() && cursor_ != read_cursor_) {
-            // Other items leave the log too, and must not count as missed after a restart.
-            cursor_ = read_cursor_;
-            keep();
+        if (loss == Loss::none) return Work::nothing;
+        // The events of `subscriber_topics` are not fetched again, and their streams jump whenever
+        // any subscriber of this host returns. That concerns only a handler that gets such events.
+        const bool is_restart = value_at(item.data, "cause") == "daemon_restart";
+        if (is_restart && has_channels_) loss = Loss::likely;
+        if (is_of_channel && !has_channels_) loss = Loss::doubt;
+        if (loss == Loss::likely) {
+            context_.system.warn(fmt::format("{}: events may be lost", spec_.id));
+        } else if (!truth_at(item.data, "is_covered") && !is_of_channel) {
+            context_.system.warn(fmt::format(
+                "{}: a publisher has restarted, and its last events may be lost", spec_.id));
         }
+        const bool is_wanted = spec_.on_missed == OnMissed::always ||
+                               (spec_.on_missed == OnMissed::automatic && loss == Loss::likely);
+        return is_wanted && !spec_.is_serf ? Work::missed : Work::nothing;
+    }
+
+    /// A host that has just gone may be restarting with a run that it could not report, and one
+    /// that has returned needs a moment to read what was done. So the others wait for it.
+    void watch_line() {
+        if (!spec_.is_on_one_host || !context_.may_begin) return;
+        const int ahead = hosts_ahead();
+        if (ahead_ && ahead != *ahead_) line_changed_at_ = context_.moment.now;
+        ahead_ = ahead;
+    }
+
+    bool is_our_turn() {
+        const Instant since = waiting_.front().since;
+        // A host that flaps must not stop the work.
+        const Instant changed_at = std::min(line_changed_at_, since + 2 * kNextHostDelay);
+        return is_ours(since) && context_.moment.has_come(changed_at + kNextHostDelay);
+    }
+
+    /// Each host writes a key of its own, so that a late write cannot undo that of another host.
+    /// Releases before 0.6.0 know only the common key, whose name begins in the same way.
+    void drop_what_is_done() {
+        const auto drop = [this](const EventProgress& done) {
+            for (Waiting& each : waiting_) {
+                if (each.work == Work::nothing || !done.has(each.item)) continue;
+                each.work = Work::nothing;
+            }
+        };
+        drop(progress_);
+        if (!spec_.is_on_one_host) return;
+        for (const json::value* row : context_.view.rows(Kind::keys, key("done")))
+            drop(EventProgress(json_or_null(string_at(*row, "value"))));
+    }
+
+    void share_progress() {
+        EventProgress merged(json_or_null(done_anywhere()));
+        merged.merge(progress_);
+        context_.reports.put(key("done/") + context_.view.self_id(), to_json(progress_.table()),
+                             kProgressLifetime);
+        announce_done(to_json(merged.table()));
     }
 
     void look() override {
         if (has_failed_ || waiting_.empty()) return;
-        const json::value done = json_or_null(done_anywhere());
+        drop_what_is_done();
         batch_ = 0;
-        for (const Waiting& each : waiting_) {
-            if (!is_behind(each.item, done)) break;
-            ++batch_;
-        }
-        if (batch_ > 0) {
+        const Waiting& first = waiting_.front();
+        if (first.work == Work::nothing) {
             context_.reports.clear(control::ConditionKind::handler_failing, spec_.id);
             return accept();
         }
-        if (!is_due() || !is_ours(waiting_.front().since)) return;
+        if (!is_due() || !is_our_turn()) return;
         const auto present = lists();
         if (!present) return;
         pace_.clear();
-        const Item& first = waiting_.front().item;
-        const bool is_missed = first.kind != "event";
         json::array events;
         for (const Waiting& each : waiting_) {
-            if ((each.item.kind != "event") != is_missed || (spec_.is_serf && batch_ == 1)) break;
-            if (!is_missed && !is_behind(each.item, done)) events.push_back(each.item.data);
+            if (each.work != Work::nothing && each.work != first.work) break;
+            if (each.work == Work::event) events.push_back(each.item.data);
             ++batch_;
+            if (spec_.is_serf)
+                return run({serf_event_command(spec_, context_.view.self(), first.item.data)});
         }
-        if (is_missed) context_.system.warn(fmt::format("{}: events may be lost", spec_.id));
-        if (!spec_.is_serf) {
-            run({command_for(is_missed ? "missed" : "events",
-                             {{"events", std::move(events)}, {"new", *present}})});
-        } else if (is_missed) {
-            accept();
-        } else {
-            run({serf_event_command(spec_, context_.view.self(), first.data)});
-        }
+        run({command_for(first.work == Work::missed ? "missed" : "events",
+                         {{"events", std::move(events)}, {"new", *present}})});
     }
 
     void finish(const Outcome<std::string>& result) override {
@@ -123,16 +157,18 @@ private:
         retry_at_ = context_.moment.now + back_off(failures_);
         if (has_failed_) return;
         accept();
-        announce_done(to_json(positions_));
+        if (spec_.is_on_one_host) share_progress();
     }
 
-    /// The first `batch_` items are done.
+    /// The first `batch_` items are done, and so are those after them that need no work.
     void accept() {
-        for (; batch_ > 0; --batch_) {
-            const Item& item = waiting_.front().item;
-            cursor_ = item.cursor;
-            if (item.kind != "missed") note_position(publisher_of(item), sequence_of(item));
+        while (!waiting_.empty() && (batch_ > 0 || waiting_.front().work == Work::nothing)) {
+            const Waiting& first = waiting_.front();
+            done_.pass(first.item, context_.moment.wall);
+            if (first.work != Work::nothing || first.item.kind == "event")
+                progress_.add(first.item);
             waiting_.pop_front();
+            if (batch_ > 0) --batch_;
         }
         keep();
         if (waiting_.empty()) {
@@ -143,28 +179,24 @@ private:
         context_.moment.wake_at(context_.moment.now);
     }
 
-    void note_position(const std::string& publisher, std::int64_t sequence) {
-        json::object& positions = positions_.get_object();
-        positions.stable_erase(publisher);
-        if (positions.size() >= kHandlerPositionsMax) positions.stable_erase(positions.begin());
-        positions[publisher] = sequence;
-    }
-
     void keep() {
-        save({{"cursor", cursor_}, {"first_start_ms", first_start_ms_}, {"positions", positions_}});
+        json::object state = done_.save();
+        state["positions"] = progress_.table();
+        state["has_channels"] = has_channels_;
+        save(state);
     }
 
-    std::string cursor_;       ///< Behind what is done.
-    std::string read_cursor_;  ///< Behind what waits.
-    std::int64_t first_start_ms_ = 0;
-    json::value positions_;  ///< The latest publisher is the last.
+    EventPlace done_;  ///< Behind what is done.
+    EventPlace read_;  ///< Behind what waits.
+    EventProgress progress_;
+    bool has_channels_;  ///< It has had an event of `subscriber_topics`.
     std::list<Waiting> waiting_;
     std::size_t batch_ = 0;
-    bool is_opening_ = false;
     bool has_failed_ = false;
     unsigned failures_ = 0;
     Instant retry_at_{};  ///< Not from `pace_`: new events must not shorten this wait.
-    bool has_daemon_restarted_ = false;
+    std::optional<int> ahead_;
+    Instant line_changed_at_ = Instant::min();
 };
 
 }  // namespace

@@ -7,7 +7,6 @@
 namespace grapevine::render {
 namespace {
 
-constexpr Duration kNextHostDelay = std::chrono::seconds(10);
 /// For hosts that start together to see each other's entry.
 constexpr Duration kEntryNotice = std::chrono::seconds(1);
 /// The entry of a host that no longer has the handler ends by itself.
@@ -126,7 +125,7 @@ void Handler::save(const json::value& state) {
     if (const auto saved = context_.system.save(saved_name(), state); !saved) fail(saved.error());
 }
 
-void Handler::keep_stream(const Request& request) {
+bool Handler::needs_stream() {
     if (const auto ended = stream_ ? stream_->result() : std::nullopt) {
         const std::string why = describe(ended->error());
         if (std::exchange(stream_failure_, why) != why) {
@@ -135,7 +134,19 @@ void Handler::keep_stream(const Request& request) {
         stream_.reset();
         open_at_ = context_.moment.now + back_off(1);
     }
-    if (!stream_ && context_.moment.has_come(open_at_)) stream_ = context_.system.follow(request);
+    return !stream_ && context_.moment.has_come(open_at_);
+}
+
+int Handler::hosts_ahead() const {
+    const View& view = context_.view;
+    int count = 0;
+    const std::string prefix = key("hosts/");
+    const std::uint64_t own_score = hash_of(prefix + view.self_id());
+    for (const json::value* row : view.rows(Kind::keys, prefix)) {
+        const std::string entry = string_at(*row, "key");
+        if (hash_of(entry) > own_score && view.is_alive(entry.substr(prefix.size()))) ++count;
+    }
+    return count;
 }
 
 bool Handler::is_ours(Instant since) {
@@ -143,14 +154,7 @@ bool Handler::is_ours(Instant since) {
     const View& view = context_.view;
     const std::string running = string_at(view.find(Kind::keys, key("running")), "value");
     if (running != view.self_id() && view.is_alive(running)) return false;
-    const std::string prefix = key("hosts/");
-    const std::uint64_t own_score = hash_of(prefix + view.self_id());
-    for (const json::value* row : view.rows(Kind::keys, prefix)) {
-        const std::string entry = string_at(*row, "key");
-        if (hash_of(entry) > own_score && view.is_alive(entry.substr(prefix.size()))) {
-            since += kNextHostDelay;
-        }
-    }
+    since += hosts_ahead() * kNextHostDelay;
     const Instant entered_at = enter_at_ - kEntryLifetime / 2;
     return context_.moment.has_come(std::max(since, entered_at + kEntryNotice));
 }

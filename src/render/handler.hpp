@@ -26,6 +26,8 @@ public:
     [[nodiscard]] bool is_busy() const { return job_ != nullptr; }
 
 protected:
+    static constexpr Duration kNextHostDelay = std::chrono::seconds(10);
+
     Handler(Context& context, const HandlerSpec& spec, Feed& feed);
 
     /// Takes the news of streams. Also called during a run.
@@ -46,9 +48,13 @@ protected:
     void fail(const Refusal& why);
     [[nodiscard]] std::string saved_name() const;
     void save(const json::value& state);
-    /// Opens `stream_` if it is time, and closes it when it has ended.
-    void keep_stream(const Request& request);
+    /// Closes `stream_` when it has ended. True if it is time to open one.
+    [[nodiscard]] bool needs_stream();
 
+    /// The key of the shared map under which the hosts of this handler keep `name`.
+    [[nodiscard]] std::string key(std::string_view name) const;
+    /// The living hosts that come before this one.
+    [[nodiscard]] int hosts_ahead() const;
     /// Whether this host does work that has waited `since`.
     bool is_ours(Instant since);
     /// What the host that ran last has done; empty if each host runs for itself.
@@ -64,7 +70,6 @@ protected:
     std::unique_ptr<Job> stream_;
 
 private:
-    [[nodiscard]] std::string key(std::string_view name) const;
     void start_next();
     void take_result(Outcome<std::string> result);
 

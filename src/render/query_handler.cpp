@@ -30,7 +30,9 @@ private:
             const std::chrono::milliseconds timeout(number_at(item->data, "timeout_ms"));
             waiting_.push_back({std::move(item->data), context_.moment.now + timeout});
         }
-        keep_stream({"GET", "/queries/serve", "", {{"name", spec_.query}}});
+        if (needs_stream())
+            stream_ =
+                context_.system.follow({"GET", "/queries/serve", "", {{"name", spec_.query}}});
         if (const auto sent = answer_ ? answer_->result() : std::nullopt) {
             answer_.reset();
             if (!*sent) note_unanswered(sent->error().message);

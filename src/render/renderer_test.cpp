@@ -419,6 +419,54 @@ TEST_F(Handling, a_failed_event_is_repeated_while_the_log_has_it) {
     EXPECT_TRUE(host.runs.back().input.at_pointer("/new/web/0/host") == "a");
 }
 
+TEST(Missed, the_key_decides_for_which_notices_a_handler_runs) {
+    struct Row {
+        const char* kind;
+        const char* data;
+        bool is_likely;
+    };
+    for (const OnMissed choice : {OnMissed::automatic, OnMissed::always, OnMissed::never}) {
+        World world;
+        world.handler().topics = {">"};
+        world.handler().on_missed = choice;
+        world.start();
+        // Before any restart, what was gone when the daemon started is older than the handler.
+        world.tell({"position", "at:0", json_or_null(R"({"is_doubtful":true})")}, "topic");
+        for (const Row& row :
+             {Row{"missed", R"({"cause":"daemon_restart","is_covered":true})", false},
+              Row{"missed", R"({"cause":"publisher_restart"})", false},
+              Row{"gap", R"({"last":1,"is_by_restart":true})", false},
+              Row{"gap", R"({"last":1,"channel":7})", false}, Row{"gap", R"({"last":2})", true},
+              Row{"position", R"({"is_doubtful":true})", true},
+              Row{"missed", R"({"reason":"unknown_position"})", true}}) {
+            world.tell({row.kind, "at:0", json_or_null(row.data)}, "topic");
+            world.run(1min);
+            const bool runs =
+                choice == OnMissed::always || (choice == OnMissed::automatic && row.is_likely);
+            EXPECT_EQ(std::exchange(world.host.runs, {}).size(), runs ? 1U : 0U) << row.data;
+        }
+    }
+}
+
+TEST_F(Handling, a_late_write_of_older_progress_repeats_no_job) {
+    handler().is_on_one_host = true;
+    handler().topics = {">"};
+    Host& other = add_host("b");
+    start();
+    other.renderer.reset();
+    publish();
+    publish();
+    run(1min);
+    ASSERT_FALSE(host.runs.empty());
+    put("render/handlers/h/done", R"({"p-0-0":1,"q-0-0":9})");
+    other.start_renderer();
+    run(1min);
+    EXPECT_TRUE(other.runs.empty());
+    publish();
+    run(1min);
+    EXPECT_EQ(string_at(keys.at("render/handlers/h/done"), "value"), R"({"q-0-0":9,"p-0-0":3})");
+}
+
 TEST_F(Handling, queries_wait_within_a_limit) {
     handler().query = "q";
     start();

@@ -87,6 +87,9 @@ public:
     virtual std::unique_ptr<Job> ask(const Request& request) = 0;
     /// Its result is always a refusal: why the stream ended.
     virtual std::unique_ptr<Job> follow(const Request& request) = 0;
+    /// The same for a session with this one subscription (docs/reference/sessions.md). The first
+    /// item has no kind, and is the daemon's answer.
+    virtual std::unique_ptr<Job> subscribe(const json::value& wanted) = 0;
     virtual Outcome<std::unique_ptr<Process>> start(const Texts& arguments) = 0;
 
     virtual void inform(const std::string& line) = 0;

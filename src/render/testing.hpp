@@ -71,7 +71,8 @@ struct Overlay {
     }
     void publish(const std::string& publisher = "p") {
         const std::size_t next = events.size() + 1;
-        events.push_back({"event", to_json(next), {{"publisher", publisher}, {"sequence", next}}});
+        events.push_back(
+            {"event", "at:" + to_json(next), {{"publisher", publisher}, {"sequence", next}}});
         tell(events.back(), "topic");
     }
 };
@@ -236,17 +237,23 @@ struct Host : System {
         made->stream->has_ended = request.path == failing_path;
         if (made->stream->has_ended) return made;
         const auto& [key, cursor] = request.query.back();
-        std::size_t next = key == "cursor" ? std::stoul(cursor) : overlay.events.size();
+        std::size_t next = key == "cursor" ? std::stoul(cursor.substr(3)) : overlay.events.size();
         std::list<Item>& items = made->stream->items;
-        items.push_back({"", to_json(next)});
+        items.push_back({"", "at:" + to_json(next), json::object{{"names_all_streams", true}}});
         if (next < overlay.events_dropped) {
             next = overlay.events_dropped;
-            items.push_back({"missed", to_json(next)});
+            items.push_back({"missed", "at:" + to_json(next)});
         }
         items.insert(items.end(), overlay.events.begin() + next, overlay.events.end());
         streams.push_back(made->stream);
         overlay.streams.push_back(made->stream);
         return made;
+    }
+    std::unique_ptr<Job> subscribe(const json::value& wanted) override {
+        Request request{"GET", "/events", "", {{"topic", ">"}}};
+        if (const std::string cursor = string_at(wanted, "cursor"); !cursor.empty())
+            request.query.emplace_back("cursor", cursor);
+        return follow(request);
     }
     void inform(const std::string& line) override { log += line + '\n'; }
     void warn(const std::string& line) override { inform(line); }

@@ -71,7 +71,7 @@ class Handlers(RenderTest):
 
     def test_events_come_once_over_restarts_of_renderer_and_daemon(self):
         daemon = self.enterContext(self.agent("three", *self.seed))
-        render = self.started(HANDLER + 'events = ["deploy.*"]', daemon)
+        render = self.started(HANDLER + 'events = ["deploy.*"]\nmissed = "always"', daemon)
         render.expect_in("log", "has settled")
 
         def payloads():

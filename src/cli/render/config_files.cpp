@@ -300,6 +300,7 @@ void check_handler(Settings& from, const HandlerSpec& spec) {
 std::vector<HandlerSpec> read_handlers(Settings& from) {
     static constexpr std::string_view kHosts[] = {"all", "one"};
     static constexpr std::string_view kStyles[] = {"json", "serf"};
+    static constexpr std::string_view kOnMissed[] = {"auto", "always", "never"};
     HandlerSpec spec{.name = from.title(), .id = from.title()};
     spec.command = read_command(from, "command");
     spec.url = from.text("url");
@@ -315,6 +316,8 @@ std::vector<HandlerSpec> read_handlers(Settings& from) {
         spec.reads.push_back(read_selection(read, 0));
     }
     spec.topics = from.texts("events");
+    spec.on_missed = static_cast<render::OnMissed>(from.choice("missed", kOnMissed));
+    if (!from.has("events")) from.forbid({"missed"}, "is only for handlers with the key events");
     spec.query = from.text("query");
     spec.is_on_one_host = from.choice("run", kHosts) == 1;
     const auto is_chosen = [](const render::Selection& read) { return read.choice.has_value(); };

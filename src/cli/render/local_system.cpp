@@ -312,6 +312,36 @@ std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
     });
 }
 
+std::unique_ptr<Job> LocalSystem::subscribe(const boost::json::value& wanted) {
+    return std::make_unique<ThreadJob>(on_news_, [this, wanted](ThreadJob& job) -> JobResult {
+        Remote remote(GV_TRY(as_outcome(connection())), console_);
+        EventLines lines;
+        JobResult end = refuse(Refusal::Code::invalid, "the daemon ended the connection",
+                               "see whether it runs");
+        const auto take = [&](std::string_view line) {
+            const auto event = lines.take(line);
+            boost::json::value data = json_or_null(event ? event->data : "");
+            if (!data.is_object()) return true;
+            if (value_at(data, "type") == "session") {
+                const std::string path = fmt::format("/sessions/{}/subscriptions/events",
+                                                     percent_encoded(string_at(data, "id")));
+                auto start = as_outcome(remote.send("PUT", path, wanted));
+                if (!start) {
+                    end = std::unexpected(start.error());
+                    return false;
+                }
+                data = *std::move(start);
+            }
+            // Handlers get events as a plain stream has them.
+            if (auto* const fields = data.if_object()) fields->stable_erase("subscription");
+            return job.give({string_at(data, "type"), string_at(data, "cursor"), std::move(data)});
+        };
+        GV_TRY_VOID(as_outcome(remote.stream("/sessions", kStreamSilence, take,
+                                             std::make_optional<boost::json::value>())));
+        return end;
+    });
+}
+
 void LocalSystem::inform(const std::string& line) {
     runtime::log::info("render", "{}", safe_text(line));
 }

@@ -39,6 +39,7 @@ public:
                                       const render::Command& command) override;
     std::unique_ptr<render::Job> ask(const render::Request& request) override;
     std::unique_ptr<render::Job> follow(const render::Request& request) override;
+    std::unique_ptr<render::Job> subscribe(const boost::json::value& wanted) override;
     Outcome<std::unique_ptr<render::Process>> start(const render::Texts& arguments) override;
 
     void inform(const std::string& line) override;
