@@ -53,6 +53,15 @@ class Handlers(RenderTest):
         self.assertEqual((key["old"]["value"], key["new"]["value"]), ("red", "blue"))
         self.assertNotIn("SECRET", render.read("env"))
 
+    def test_a_large_set_is_read_whole(self):
+        for first in (0, 750):
+            self.ask("PUT", "/state/big", {"elements_add": [str(first + n) for n in range(750)]})
+        render = self.started(HANDLER + QUICK + 'read.k.keys = "big"')
+        self.ask("PUT", "/state/big", {"elements_add": ["last"]})
+        render.wait(render.inputs)
+        (change,) = render.inputs()[0]["changes"]
+        self.assertEqual([len(change[when]["elements"]) for when in ("old", "new")], [1500, 1501])
+
     def test_other_hosts_get_announcements(self):
         common = 'read.k.keys = "shade"\nannounce = true\n' + QUICK
         self.put("shade", "light")

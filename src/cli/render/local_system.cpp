@@ -5,6 +5,7 @@
 #include <list>
 
 #include "base/limits.hpp"
+#include "cli/large_sets.hpp"
 #include "render/limits.hpp"
 #include "runtime/files/files.hpp"
 #include "runtime/files/foreign_files.hpp"
@@ -46,6 +47,18 @@ std::string target_of(const render::Request& request) {
     if (!request.name.empty()) path += '/' + percent_encoded(request.name);
     for (const auto& [key, value] : request.query) add_query(path, key, value);
     return path;
+}
+
+/// Fetches the rest of each large set in a page of keys, or in the item of a changed key.
+Outcome<void> complete_sets(Remote& remote, json::value& answer) {
+    const auto complete = [&](json::value& entry) -> Outcome<void> {
+        if (is_cut_set(entry)) entry = GV_TRY(as_outcome(with_all_elements(remote, entry)));
+        return {};
+    };
+    if (value_at(answer, "entry").is_object()) return complete(answer.at("entry"));
+    if (!value_at(answer, "entries").is_array()) return {};
+    for (json::value& entry : answer.at("entries").get_array()) GV_TRY_VOID(complete(entry));
+    return {};
 }
 
 runtime::FileRights rights_of(const render::File& file) {
@@ -289,9 +302,11 @@ std::unique_ptr<Job> LocalSystem::ask(const render::Request& request) {
         named.renderer = request.renderer;
         Remote remote(named, console_);
         const std::string target = target_of(request);
-        return render::to_json(GV_TRY(as_outcome(
-            request.body.is_null() ? remote.send_bytes(request.method, target)
-                                   : remote.send(request.method, target, request.body))));
+        json::value answer = GV_TRY(
+            as_outcome(request.body.is_null() ? remote.send_bytes(request.method, target)
+                                              : remote.send(request.method, target, request.body)));
+        GV_TRY_VOID(complete_sets(remote, answer));
+        return render::to_json(answer);
     });
 }
 
@@ -300,13 +315,18 @@ std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
         Connection named = GV_TRY(as_outcome(connection()));
         named.renderer = request.renderer;
         named.renderer_id = request.renderer_id;
+        Remote remote(named, console_);
+        Outcome<void> completed;
         EventLines lines;
         const auto take = [&](std::string_view line) {
             const auto event = lines.take(line);
-            return !event || job.give({event->kind, event->id, json_or_null(event->data)});
+            if (!event) return true;
+            json::value data = json_or_null(event->data);
+            completed = complete_sets(remote, data);
+            return completed && job.give({event->kind, event->id, std::move(data)});
         };
-        GV_TRY_VOID(
-            as_outcome(Remote(named, console_).stream(target_of(request), kStreamSilence, take)));
+        GV_TRY_VOID(as_outcome(remote.stream(target_of(request), kStreamSilence, take)));
+        GV_TRY_VOID(completed);
         return refuse(Refusal::Code::invalid, "the daemon ended the connection",
                       "see whether it runs");
     });
