@@ -27,7 +27,7 @@ void expect_warning_at(std::size_t limit, const std::string& path, const std::st
                        const std::vector<std::string>& command) {
     Daemon daemon;
     for (const std::size_t count : {limit - 1, limit}) {
-        json::object answer;
+        json::object answer{{"is_ok", true}};
         answer[key] = json::array(count, json::object{{"host", "a"}});
         daemon.on("GET /v1/" + path, 200, json::serialize(answer));
         const std::string said = ask(daemon, command).err;
