@@ -127,6 +127,19 @@ json::value distinct(const std::vector<T>& values) {
     return json::array(texts.begin(), texts.end());
 }
 
+template <typename T>
+json::value in_order(const std::vector<T>& values) {
+    json::array texts;
+    for (const T& each : values) texts.emplace_back(show(each));
+    return texts;
+}
+
+json::value on_keys(const std::string& verb, FollowedKeys& keys, const Line& l) {
+    if (verb == "text") return json::string(keys.text(l.text("key"), "none"));
+    if (verb == "is_stale") return keys.is_stale();
+    return verb == "copy" ? in_order(keys.entries()) : in_order(keys.changes());
+}
+
 Service service_of(const Line& l) {
     Service service{l.text("name"),     l.number("port"), l.text("id"),
                     l.text("address"),  l.texts("tags"),  l.map("metadata"),
@@ -253,6 +266,8 @@ json::value on_client(const std::string& verb, Client& client, const Line& l) {
     if (verb == "delete") client.erase(key);
     if (verb == "members") return distinct(client.members());
     if (verb == "entries") return client.entries(l.text("prefix")).size();
+    if (verb == "list") return in_order(client.entries(l.text("prefix")));
+    if (verb == "set_size") return client.change_set(key, l.texts("add")).count;
     if (verb == "lookup_each") {
         int found = 0;
         for (int left = l.number("count"); left > 0; --left) {
@@ -346,6 +361,8 @@ private:
             part = client.register_service(service_of(l));
         } else if (verb == "lookup") {
             part = client.lookup(l.text("name"), l.texts("tags"));
+        } else if (verb == "follow") {
+            part = client.follow(l.text("prefix"));
         } else if (verb == "serve") {
             part = client.serve(l.text("name"), echo);
         } else if (verb == "close") {
@@ -354,6 +371,8 @@ private:
             if (verb == "tally") return tally(*subscription, l);
             return json::string(verb == "next" ? show(subscription->next())
                                                : subscription->cursor());
+        } else if (auto* keys = get_if<FollowedKeys>(&*part)) {
+            return on_keys(verb, *keys, l);
         } else if (auto* lookup = get_if<Lookup>(&*part)) {
             return on_lookup(verb, *lookup, l);
         } else {
@@ -364,7 +383,8 @@ private:
 
     std::optional<TestGroup> group_;
     std::deque<Client> clients_;
-    std::map<std::string, std::optional<std::variant<Subscription, Registration, Lookup, Handler>>>
+    std::map<std::string,
+             std::optional<std::variant<Subscription, Registration, Lookup, Handler, FollowedKeys>>>
         parts_;
 };
 

@@ -18,6 +18,24 @@ json::value call_on_key(Client& client, const char* method, const std::string& p
     return {};
 }
 
+/// Reads the further pages of a set, which can be deleted or replaced meanwhile.
+std::optional<Entry> whole(Session& session, Entry page, const Deadline& deadline) try {
+    if (page.type != "set" || page.count <= std::ssize(page.elements)) return page;
+    const std::string path = "state/" + escape(page.key) + "?elements_after=";
+    Strings all;
+    while (!page.elements.empty()) {
+        all.insert(all.end(), page.elements.begin(), page.elements.end());
+        page = read_entry(parse(session.http.send({"GET", path + escape(all.back())}, deadline)));
+    }
+    if (page.type != "set") return page;
+    page.count = std::ssize(all);
+    page.elements = std::move(all);
+    return page;
+} catch (const Refused& error) {
+    if (error.status != 404 || error.field != "key") throw;
+    return {};
+}
+
 }  // namespace
 
 std::string Instance::endpoint() const {
@@ -124,8 +142,10 @@ void Client::erase_record(const std::string& key) {
 }
 
 std::optional<Entry> Client::get(const std::string& key) {
+    auto& session = use<Session>(resource_);
+    const Deadline deadline = session.deadline(limit_);
     const json::value entry = call_on_key(*this, "GET", "state/" + escape(key));
-    return entry.is_null() ? std::nullopt : std::optional(read_entry(entry));
+    return entry.is_null() ? std::nullopt : whole(session, read_entry(entry), deadline);
 }
 
 Entry Client::put(const std::string& key, std::string_view value, std::optional<Duration> ttl) {
@@ -156,7 +176,10 @@ std::vector<Entry> Client::entries(const std::string& prefix) {
     std::vector<Entry> all;
     for (std::string next;;) {
         const json::value page = parse(session.http.send({"GET", path + escape(next)}, deadline));
-        for (const Json each : Json(page)["entries"].list()) all.push_back(read_entry(each));
+        for (const Json each : Json(page)["entries"].list()) {
+            if (auto entry = whole(session, read_entry(each), deadline))
+                all.push_back(*std::move(entry));
+        }
         next = Json(page)["next"].text();
         if (next.empty()) return all;
     }

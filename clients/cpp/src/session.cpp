@@ -299,7 +299,8 @@ std::string Session::put(Lock& lock, std::uint64_t name) {
         }
         return "";
     } catch (const Refused& e) {
-        if (e.status == 401 || e.status == 404 || e.status == 429 || e.status >= 500) throw;
+        const bool is_session_lost = e.status == 404 && e.field != "path";
+        if (is_session_lost || e.status == 401 || e.status == 429 || e.status >= 500) throw;
         erase_saved_lists(lock, {name});
         if (!slots_.contains(name)) return e.what();
         if (Part* part = find()) part->end(&e);
@@ -410,7 +411,7 @@ void Session::take(std::string_view line) {
     lock.unlock();
     Lock part_lock(part->mutex);
     const std::string failure = part->is_ended ? "" : part->take(type, item);
-    if (type == "instances") part->listed_in = stream_count_;
+    if (type == "instances" || type == "keys") part->listed_in = stream_count_;
     part_lock.unlock();
     part->changed.notify_all();
     if (type == "paused") attach(*part);

@@ -63,7 +63,7 @@ struct Part : Resource {
     json::object wanted;
     bool is_due = true;       ///< The daemon lacks its present state.
     bool is_deleted = false;  ///< The daemon has confirmed that. Guarded by the session's mutex.
-    std::uint64_t listed_in = 0;  ///< The last stream that has brought it a list of instances.
+    std::uint64_t listed_in = 0;  ///< The last stream that has brought it its instances or keys.
 };
 
 /// The one stream of a client. It is opened again after each failure, with all its parts.

@@ -76,8 +76,12 @@ inline Member read_member(Json j) {
 }
 
 inline Entry read_entry(Json j) {
-    return {j["key"].text(),  j["type"].text(),    j["version"].text(),
-            j.bytes("value"), j["count"].number(), j["elements"].texts()};
+    return {j["key"].text(),
+            j["type"].text(),
+            j["version"].text(),
+            j.bytes("value"),
+            j[j["elements"] ? "element_count" : "count"].number(),
+            j["elements"].texts()};
 }
 
 inline Instance read_instance(Json j) {

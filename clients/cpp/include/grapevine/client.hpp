@@ -122,6 +122,19 @@ private:
                        const CallOptions& options) const;
 };
 
+/// A copy of the keys below a prefix. Reads use whole keys, and do not wait.
+struct [[nodiscard]] FollowedKeys : Handle {
+    std::optional<Entry> get(const std::string& key) const;
+    /// The value, or `fallback` if the key has none.
+    std::string text(const std::string& key, const std::string& fallback = "") const;
+    std::vector<Entry> entries() const;  ///< Sorted by key.
+    /// True while the daemon does not keep the copy current.
+    bool is_stale() const;
+    /// Waits for keys that differ from the last call; at first all do. Empty at the limit, or when
+    /// it is closed.
+    std::vector<KeyChange> changes(const WaitLimit& limit = {});
+};
+
 struct [[nodiscard]] Handler : Handle {
     Handler within(const WaitLimit& limit) const { return {view(limit)}; }
 };
@@ -160,6 +173,8 @@ struct Client : Handle {
     Entry change_set(const std::string& key, const Strings& add, const Strings& remove = {});
     void erase(const std::string& key);
     std::vector<Entry> entries(const std::string& prefix = "");
+    /// Waits for the present keys that begin with `prefix`, and keeps a copy of them current.
+    FollowedKeys follow(const std::string& prefix);
 
 private:
     Client(const Client& viewed, const WaitLimit& limit) : Handle(viewed.view(limit)) {}

@@ -134,6 +134,7 @@ struct Member {
 /// A key of the shared map. Its type is value, counter or set.
 struct Entry {
     std::string key, type, version, value;
+    /// Of a set: all its elements. Writes and subscriptions list only 1,024 of them.
     std::int64_t count = 0;
     Strings elements;
 };
