@@ -95,6 +95,8 @@ internal static class Driver {
         return Describe(set);
       case "delete": await client.DeleteAsync(key); break;
       case "entries": return (await client.GetEntriesAsync(given["prefix"].Text)).Count;
+      case "list": return (await client.GetEntriesAsync(given["prefix"].Text)).Select(Describe);
+      case "set_size": return (await client.ChangeSetAsync(key, Texts(given["add"]))).ElementCount;
       case "lookup_each":
         var found = 0;
         for (var left = given["count"].Number; left > 0; left--)
@@ -116,12 +118,17 @@ internal static class Driver {
     var items = part as Subscription;
     var instance = part as Registration;
     var lookup = part as Lookup;
+    var keys = part as FollowedKeys;
     var count = (int)given["count"].Number;
     switch (given["do"].Text) {
       case "subscribe": part = await client.SubscribeAsync(FilterOf(given)); break;
       case "register": part = await client.RegisterAsync(ServiceOf(given)); break;
       case "lookup": part = await client.LookupAsync(name, Texts(given["tags"])); break;
       case "serve": part = await client.ServeAsync(name, Echo); break;
+      case "follow": part = await client.FollowAsync(given["prefix"].Text); break;
+      case "text": return keys.Text(given["key"].Text, "none");
+      case "copy": return keys.Entries.Select(Describe);
+      case "changes": return (await keys.ChangesAsync()).Select(Describe);
       case "close": part.Dispose(); break;
       case "next": return Describe(await items.ReadAsync());
       case "tally": return await Tally(items, given);
@@ -141,7 +148,7 @@ internal static class Driver {
       case "random": return Picks(lookup.Random);
       case "nearest": return Picks(lookup.Nearest);
       case "pick": return Picks(lookup.Pick);
-      case "is_stale": return lookup.IsStale;
+      case "is_stale": return keys?.IsStale ?? lookup.IsStale;
       case "failed": lookup.Failed(lookup.Instances.First(it => it.Id == given["id"].Text)); break;
       case "call":
         for (; count > 1; count--) await Call(lookup, given);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
@@ -96,8 +97,15 @@ namespace Grapevine {
       OnKey("DELETE", "record/", key, null, token);
 
     /// <summary>A key of the shared map, or null.</summary>
-    public Task<Entry> GetAsync(string key, CancellationToken token = default) =>
-      OnKey("GET", "state/", key, null, token);
+    public async Task<Entry> GetAsync(string key, CancellationToken token = default) {
+      var deadline = Within(token);
+      var first = await OnKey("GET", "state/", key, null, token).ConfigureAwait(false);
+      return first == null ? null : await Whole(first.Data, deadline).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for the present keys with the prefix, and keeps a copy current.</summary>
+    public Task<FollowedKeys> FollowAsync(string prefix, CancellationToken token = default) =>
+      Task.Run(() => new FollowedKeys(prefix).Open(session, Within(token)), token);
 
     public Task<Entry> PutAsync(string key, byte[] value, TimeSpan? ttl = null,
       CancellationToken token = default) =>
@@ -122,7 +130,10 @@ namespace Grapevine {
       var deadline = Within(token);
       do {
         var page = await Send("GET", path + after, null, it => it, deadline).ConfigureAwait(false);
-        found.AddRange(page["entries"].Map(Entry.Of));
+        foreach (var first in page["entries"].Items) {
+          var entry = await Whole(first, deadline).ConfigureAwait(false);
+          if (entry != null) found.Add(entry);
+        }
         after = EscapeDataString(page["next"].Text ?? "");
       } while (after != "");
       return found;
@@ -136,6 +147,24 @@ namespace Grapevine {
     private Task<T> Send<T>(string method, string path, object body, Func<Json, T> read,
       Deadline deadline, long extraMs = 0) => Task.Run(async () =>
         read(await session.Http.Request(method, path, body, deadline, extraMs)));
+
+    // Reads the further pages of a set, which can be deleted or replaced meanwhile.
+    private async Task<Entry> Whole(Json page, Deadline deadline) {
+      if (page["element_count"].Number <= page["elements"].Items.Count) return Entry.Of(page);
+      var path = "state/" + EscapeDataString(page["key"].Text) + "?elements_after=";
+      var all = new List<Json>();
+      while (page["elements"].Items.Count > 0) {
+        all.AddRange(page["elements"].Items);
+        var sent = Send("GET", path + EscapeDataString(all.Last().Text), null, it => it, deadline);
+        try { page = await sent.ConfigureAwait(false); }
+        catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
+      }
+      if (page["type"].Text != "set") return Entry.Of(page);
+      var fields = page.Fields.ToDictionary(each => each.Key, each => each.Value);
+      fields["elements"] = new Json(all);
+      fields["element_count"] = new Json((long)all.Count);
+      return Entry.Of(new Json(fields));
+    }
 
     private async Task<Entry> OnKey(
       string method, string map, string key, object body, CancellationToken token) {

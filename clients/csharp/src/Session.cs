@@ -143,8 +143,8 @@ namespace Grapevine {
       var path = $"sessions/{Id}/{part.Route}/{part.Name}";
       try { part.Accept(await Send("PUT", path, body)); }
       catch (GrapevineException error) {
-        if (Support.StatusOf(error) >= 500 || Support.HasStatus(error, 0, 401, 404, 429))
-          Drop(error);
+        var isLost = Support.HasStatus(error, 0, 401, 404, 429) && !Support.IsUnknownRoute(error);
+        if (isLost || Support.StatusOf(error) >= 500) Drop(error);
         else if (End(part, error)) throw;
       }
     }

@@ -62,6 +62,8 @@ namespace Grapevine {
     public static int StatusOf(Exception error) => (error as RefusedException)?.Status ?? 0;
     public static bool HasStatus(Exception error, params int[] all) =>
       Array.IndexOf(all, StatusOf(error)) >= 0;
+    public static bool IsUnknownRoute(Exception error) =>
+      StatusOf(error) == 404 && ((RefusedException)error).Field == "path";
     public static bool IsInDoubt(Exception error) =>
       (error as UnavailableException)?.IsInDoubt == true;
     public static Exception Closed() => new ObjectDisposedException(null, "it is closed");

@@ -126,6 +126,9 @@ namespace Grapevine {
     public byte[] Value => Data.BytesAt("value");
     public long Count => Data["count"].Number;
     public IReadOnlyList<string> Elements => Data["elements"].Map(each => each.Text);
+
+    /// <summary>Writes and subscriptions list only 1,024 of the elements.</summary>
+    public long ElementCount => Data["element_count"].Number;
     internal static Entry Of(Json data) => data.IsNull ? null : new Entry { Data = data };
   }
 

@@ -1,0 +1,94 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+using EntriesByKey = System.Collections.Generic.Dictionary<string, Grapevine.Json>;
+
+namespace Grapevine {
+  /// <summary>A copy of the keys below a prefix. Reads use whole keys, and do not wait.</summary>
+  public sealed class FollowedKeys : Part {
+    private volatile EntriesByKey current; // Null at first. Replaced, never changed.
+    private EntriesByKey reported = new EntriesByKey();
+    private volatile Heartbeat source; // Of the stream that keeps it current.
+    private volatile RefusedException problem;
+
+    internal FollowedKeys(string prefix) : base("keys") {
+      Wanted = new Dictionary<string, object> { { "prefix", prefix } };
+    }
+
+    /// <summary>Sorted by key.</summary>
+    public IReadOnlyList<Entry> Entries =>
+      current.Values.Select(Entry.Of).OrderBy(each => each.Key, StringComparer.Ordinal).ToArray();
+
+    /// <summary>True while the daemon does not keep the copy current.</summary>
+    public bool IsStale => Error != null || source?.IsSilent != false;
+
+    /// <summary>Null for a missing key.</summary>
+    public Entry Get(string key) => Entry.Of(Find(current, key));
+
+    /// <summary>The value as UTF-8, or the fallback if the key has none.</summary>
+    public string Text(string key, string fallback = "") =>
+      Support.Utf8(Get(key)?.Value) ?? fallback;
+
+    /// <summary>Waits for keys that differ from the last call; at first all do.</summary>
+    public async Task<IReadOnlyList<KeyChange>> ChangesAsync(CancellationToken token = default) {
+      while (true) {
+        await Until(() => current != reported, token).ConfigureAwait(false);
+        lock (Watch) {
+          var keys = current.Keys.Union(reported.Keys).Where(HasChanged);
+          var found = keys.OrderBy(key => key, StringComparer.Ordinal).Select(ChangeOf).ToArray();
+          reported = current;
+          if (found.Length > 0) return found;
+        }
+      }
+    }
+
+    internal async Task<FollowedKeys> Open(Session session, Deadline deadline) {
+      try {
+        await deadline.Wait(session.BeginAdding(this));
+        await Watch.Until(IsAnswered, deadline);
+      }
+      catch (OperationCanceledException) { session.Abandon(this); throw; }
+      if (current != null) return this;
+      var error = Error ?? problem as Exception
+        ?? new UnavailableException("no keys have arrived; check that the daemon runs");
+      session.Abandon(this);
+      if (!Support.IsUnknownRoute(error)) throw error;
+      var detail = "the daemon is too old to follow keys";
+      var why = new { detail, cure = "upgrade and restart it", field = "path" };
+      throw new RefusedException(404, Json.Parse(Json.Write(why)), null);
+    }
+
+    internal override void Deliver(Json item) {
+      if (item["type"].Text == "stale") {
+        var sent = item["problem"];
+        var why = new RefusedException((int)sent["status"].Number, sent, null);
+        Watch.Update(() => { source = null; problem = why; });
+        if (current != null)
+          Session.Report(new UnavailableException("followed keys are stale", why));
+      }
+      if (item["type"].Text != "keys") return;
+      var found = item["is_whole"].IsTrue ? new EntriesByKey() : new EntriesByKey(current);
+      foreach (var key in item["removed"].Items) found.Remove(key.Text);
+      foreach (var entry in item["changed"].Items) found[entry["key"].Text] = entry;
+      Watch.Update(() => { current = found; source = Session.Heartbeat; });
+    }
+
+    private static Json Find(EntriesByKey entries, string key) =>
+      entries.TryGetValue(key, out var found) ? found : Json.Null;
+
+    private bool IsAnswered() =>
+      Error != null || current != null || (problem != null && problem.Status != 503);
+
+    private bool HasChanged(string key) {
+      Json old = Find(reported, key), now = Find(current, key);
+      return old != now && old.ToString() != now.ToString();
+    }
+
+    private KeyChange ChangeOf(string key) {
+      var data = new EntriesByKey { { "key", new Json(key) }, { "entry", Find(current, key) } };
+      return new KeyChange { Data = new Json(data) };
+    }
+  }
+}
