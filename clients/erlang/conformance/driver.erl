@@ -56,7 +56,7 @@ obey('end', #{how := How}) ->
     end,
     timer:sleep(infinity);
 obey(Verb, #{part := Name} = Given) when
-    Verb =:= subscribe; Verb =:= register; Verb =:= lookup; Verb =:= serve
+    Verb =:= subscribe; Verb =:= register; Verb =:= lookup; Verb =:= serve; Verb =:= follow
 ->
     keep(Name, open(Verb, get(client), maps:remove(part, Given)));
 obey(Verb, #{part := Name} = Given) ->
@@ -103,6 +103,10 @@ on_client(delete, Client, #{key := Key}) ->
     must(grapevine:delete(Client, Key));
 on_client(entries, Client, #{prefix := Prefix}) ->
     length(must(grapevine:entries(Client, Prefix)));
+on_client(list, Client, #{prefix := Prefix}) ->
+    [text(Each) || Each <- must(grapevine:entries(Client, Prefix))];
+on_client(set_size, Client, #{key := Key, add := Add}) ->
+    map_get(element_count, must(grapevine:change_set(Client, Key, Add, [])));
 on_client(lookup_each, Client, #{name := Name, count := Count}) ->
     Picks = [grapevine:pick(must(grapevine:lookup(Client, Name))) || _ <- lists:seq(1, Count)],
     length([Each || {ok, Each} <- Picks]);
@@ -116,6 +120,7 @@ on_client(ask, Client, #{name := Name} = Given) ->
 open(subscribe, Client, Given) -> grapevine:subscribe(Client, Given);
 open(register, Client, #{name := Name} = Given) -> grapevine:register(Client, Name, Given);
 open(lookup, Client, #{name := Name} = Given) -> grapevine:lookup(Client, Name, Given);
+open(follow, Client, #{prefix := Prefix}) -> grapevine:follow(Client, Prefix);
 open(serve, Client, #{name := Name}) -> grapevine:serve(Client, Name, fun echo/1).
 
 echo(#{payload := <<"fail">>}) -> error(asked_to_fail);
@@ -128,6 +133,12 @@ on_part(next, Part, _) ->
     end;
 on_part(tally, Part, #{first := First, last := Last, size := Size}) ->
     tally(Part, First, Last, Size, []);
+on_part(text, Part, #{key := Key}) ->
+    must(grapevine:text(Part, Key, none));
+on_part(copy, Part, _) ->
+    [text(Each) || Each <- must(grapevine:followed(Part))];
+on_part(changes, Part, _) ->
+    [describe(Each) || Each <- map_get(changes, must(grapevine:next(Part, infinity)))];
 on_part(cursor, Part, _) ->
     get({cursor, Part});
 on_part(close, Part, _) ->

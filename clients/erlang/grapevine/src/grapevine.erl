@@ -12,6 +12,7 @@
 -export([is_stale/1, pick/1, failed/2, call/2, call/3]).
 -export([members/1, record/1, record/2, set_record/3, delete_record/2]).
 -export([get/2, put/3, put/4, add/3, change_set/4, delete/2, entries/2]).
+-export([follow/2, follow/3, followed/1, followed/2, text/3]).
 -export_type([client/0, options/0, part/0, error/0, result/1, item/0, member/0, instance/0]).
 -export_type([entry/0, health/0, query_result/0, drain_result/0, attempt/1]).
 
@@ -228,10 +229,13 @@ lookup(Client, Name, Options) ->
     Set = if is_list(Tags) -> lists:usort(Tags); true -> Tags end,
     add_part(Client, #{route => lookups}, Options#{name => Name, tags => Set}).
 
-%% @doc Whether the copy may be out of date: the daemon is away or silent, or the lookup has ended.
+%% @doc Whether the copy may be out of date: the daemon is away or silent, or the part has ended.
 -spec is_stale(part()) -> boolean().
-is_stale(Lookup) ->
-    map(grapevine_list:read(Lookup), fun grapevine_list:is_stale/1) =/= {ok, false}.
+is_stale(Part) ->
+    case grapevine_list:read(Part) of
+        {ok, List} -> grapevine_list:is_stale(List);
+        {error, _} -> not grapevine_keys:is_current(Part)
+    end.
 
 %% @doc Picks by weight among those that have not failed in the last 10 seconds, unless all have.
 -spec pick(part()) -> result(instance()).
@@ -314,10 +318,27 @@ delete_record(Client, Key) -> deleted(request(Client, delete, ["record/", escape
 
 -spec get(client(), binary()) -> result(entry()).
 get(Client, Key) ->
-    case on_key(Client, get, Key, null) of
+    Begun = now_ms(),
+    then(read_key(Client, escape(Key), Begun), fun(First) -> whole(Client, First, Begun) end).
+
+read_key(Client, Target, Begun) ->
+    case request(Client, get, ["state/", Target], null, 0, Begun) of
         {error, {refused, #{status := 404, field := <<"key">>}}} -> {error, not_found};
-        Result -> Result
+        Result -> map(Result, fun grapevine_values:entry/1)
     end.
+
+%% Reads the further pages of a set, which can be deleted or replaced meanwhile.
+whole(Client, #{elements := Some, element_count := All} = First, Begun) when length(Some) < All ->
+    pages(Client, First, [], Begun);
+whole(_, Entry, _) -> {ok, Entry}.
+
+pages(Client, #{key := Key, elements := [_ | _] = Page}, Pages, Begun) ->
+    Next = read_key(Client, [escape(Key), "?elements_after=", escape(lists:last(Page))], Begun),
+    then(Next, fun(Entry) -> pages(Client, Entry, [Page | Pages], Begun) end);
+pages(_, #{elements := []} = Last, Pages, _) ->
+    All = lists:append(lists:reverse(Pages)),
+    {ok, Last#{elements := All, element_count := length(All)}};
+pages(_, Replacement, _, _) -> {ok, Replacement}.
 
 -spec put(client(), binary(), iodata()) -> result(entry()).
 put(Client, Key, Value) -> put(Client, Key, Value, #{}).
@@ -342,14 +363,56 @@ delete(Client, Key) -> deleted(request(Client, delete, ["state/", escape(Key)]))
 -spec entries(client(), binary()) -> result([entry()]).
 entries(Client, Prefix) -> entries(Client, Prefix, <<>>, [], now_ms()).
 
-entries(_, _, null, Pages, _) ->
-    {ok, lists:map(fun grapevine_values:entry/1, lists:append(lists:reverse(Pages)))};
+entries(Client, _, null, Pages, Begun) ->
+    Add = fun
+        (Json, {ok, Later}) ->
+            case whole(Client, grapevine_values:entry(Json), Begun) of
+                {error, not_found} -> {ok, Later};
+                Result -> map(Result, fun(Entry) -> [Entry | Later] end)
+            end;
+        (_, Error) -> Error
+    end,
+    lists:foldr(Add, {ok, []}, lists:append(lists:reverse(Pages)));
 entries(Client, Prefix, After, Pages, Begun) ->
     Path = ["state?limit=1000&prefix=", escape(Prefix), "&after=", escape(After)],
     Answer = request(Client, get, Path, null, 0, Begun),
     then(Answer, fun(#{<<"entries">> := Page, <<"next">> := Next}) ->
         entries(Client, Prefix, Next, [Page | Pages], Begun)
     end).
+
+-spec follow(client(), binary()) -> result(part()).
+follow(Client, Prefix) -> follow(Client, Prefix, #{}).
+
+%% @doc Waits for the present keys that begin with `Prefix', and keeps a copy of them current. Each
+%% of its items has the `changes' since the item before.
+-spec follow(client(), binary(), #{atom() => term()}) -> result(part()).
+follow(Client, Prefix, Options) ->
+    Kind = #{route => keys, keys => grapevine_keys:new()},
+    case add_part(Client, Kind, Options#{prefix => Prefix}) of
+        {error, {refused, #{field := <<"path">>} = Why}} ->
+            Detail = <<"the daemon is too old to follow keys">>,
+            {error, {refused, Why#{detail := Detail, cure := <<"upgrade and restart it">>}}};
+        {error, timeout} ->
+            Text = "no keys have arrived; check that the daemon runs",
+            {error, grapevine_values:unavailable(Text, [])};
+        Result -> Result
+    end.
+
+%% @doc All entries of the copy, sorted.
+-spec followed(part()) -> result([entry()]).
+followed(Keys) -> grapevine_keys:entries(Keys).
+
+-spec followed(part(), binary()) -> result(entry()).
+followed(Keys, Key) when is_binary(Key) -> grapevine_keys:get(Keys, Key).
+
+%% @doc The value in the copy, or `Default' if the key has none.
+-spec text(part(), binary(), Default) -> result(binary() | Default).
+text(Keys, Key, Default) ->
+    case followed(Keys, Key) of
+        {ok, #{value := Value}} when is_binary(Value) -> {ok, Value};
+        {error, closed} = Closed -> Closed;
+        _ -> {ok, Default}
+    end.
 
 on_key(Client, Method, Key, Body) ->
     map(request(Client, Method, ["state/", escape(Key)], Body), fun grapevine_values:entry/1).
@@ -375,6 +438,12 @@ added(#{route := lookups}, {ok, {Client, _, _} = Lookup, true}, Begun) ->
     % After the timeout the lookup is empty, as it is while the daemon is away.
     _ = wait(Lookup, 0, time_left(Client, Begun)),
     {ok, Lookup};
+added(#{route := keys}, {ok, {Client, _, _} = Keys, _}, Begun) ->
+    _ = call_part(Keys, {wait, values, time_left(Client, Begun)}),
+    case call_part(Keys, {wait, problem, 0}) of
+        ok -> {ok, Keys};
+        Error -> _ = call_part(Keys, abandon), Error
+    end;
 added(_, {ok, Part, _IsPut}, _) -> {ok, Part};
 added(_, Error, _) -> Error.
 

@@ -241,6 +241,9 @@ take({Name, Item}, State) ->
         {#{type := instances}, #{Name := #{saved := Saved} = Source}} ->
             Next = Source#{saved := grapevine_saved:save(Item, Saved)},
             take_instances(Item, State#state.freshness, Name, Next, State);
+        {_, #{Name := #{keys := Keys, handle := Handle, error := none} = Part}} ->
+            Taken = grapevine_keys:take(Item, State#state.freshness, Handle, Keys),
+            settle(Name, Part#{keys := Taken}, State);
         {_, #{Name := #{error := none} = Part}} ->
             settle(Name, grapevine_part:take(Item, Part), State);
         _ -> State
@@ -388,6 +391,7 @@ remove(Name, Failure, From, State) ->
         {#{monitor := Monitor, route := Route} = Part, Parts} ->
             demonitor(Monitor, [flush]),
             ets:delete(State#state.table, Name),
+            _ = [grapevine_keys:delete(handle(Name, State), Keys) || #{keys := Keys} <- [Part]],
             _ = grapevine_part:finish(closed, pid_of(From), Part),
             Query = [Failure || Route =:= registrations],
             delete(Name, Part, Query, From, State#state{parts = Parts});
@@ -475,6 +479,11 @@ job_done({{delete, [[_ | _]]}, Name, From}, {error, {refused, #{status := 400}}}
 job_done({What, _, _} = Job, {error, {refused, #{status := Status}} = Error}, _, State) when
     What =:= add orelse What =:= put, Status < 500, Status =/= 401, Status =/= 404, Status =/= 429
 ->
+    refuse(Job, Error, State);
+job_done({What, _, _} = Job, {error, {refused, #{field := <<"path">>}} = Error}, _, State) when
+    What =:= add; What =:= put
+->
+    % An older daemon lacks the route.
     refuse(Job, Error, State);
 job_done(Job, {error, Error}, Session, #state{session = Session} = State) ->
     conclude(Job, drop(Error, State));

@@ -12,7 +12,7 @@
 -export_type([part/0, condition/0]).
 
 -type part() :: #{atom() => term()}.
--type condition() :: next | drain | deletion | {count, non_neg_integer()}.
+-type condition() :: next | values | problem | drain | deletion | {count, non_neg_integer()}.
 
 -spec new(grapevine:part(), reference() | none, map()) -> part().
 new(Handle, Monitor, Given) ->
@@ -79,6 +79,12 @@ answer({_, Condition, _} = Waiter, #{waiters := Waiting} = Part) ->
     end.
 
 outcome(next, Part) -> pop(Part);
+outcome(values, #{keys := Keys} = Part) ->
+    case grapevine_keys:first(Keys) of
+        {error, {refused, #{status := 503}}} -> {none, Part};
+        First -> {First, Part}
+    end;
+outcome(problem, #{keys := Keys} = Part) -> {grapevine_keys:first(Keys), Part};
 outcome(drain, #{is_asked_to_end := true} = Part) -> {ok, Part};
 outcome(deletion, #{is_deleted := true, wanted := #{name := Name}} = Part) -> {{ok, Name}, Part};
 outcome({count, Wanted}, #{count := Count} = Part) when Count >= Wanted -> {ok, Part};
@@ -97,6 +103,9 @@ send(#{active := Credit, owner := Owner, handle := Handle} = Part) ->
         _ -> Part
     end.
 
+pop(#{keys := Keys} = Part) ->
+    {Result, Next} = grapevine_keys:changes(Keys),
+    {Result, Part#{keys := Next}};
 pop(#{unread := Unread} = Part) ->
     case queue:out(Unread) of
         {{value, #{cursor := _} = Item}, Rest} ->

@@ -37,6 +37,11 @@ item(<<"service">>, #{<<"kind">> := Kind, <<"instance">> := Instance}) ->
 item(<<"instances">>, #{<<"changed">> := Changed} = Json) ->
     Read = [{instance(Each), maps:get(<<"is_avoided">>, Each, false)} || Each <- Changed],
     (read([is_whole, removed], Json))#{type => instances, changed => Read, json => Changed};
+item(<<"keys">>, #{<<"changed">> := Changed} = Json) ->
+    ByKey = maps:from_list([{Key, entry(Each)} || #{<<"key">> := Key} = Each <- Changed]),
+    (read([is_whole, removed], Json))#{type => keys, changed => ByKey};
+item(<<"stale">>, #{<<"problem">> := #{<<"status">> := Status} = Problem}) ->
+    #{type => stale, error => refusal(Status, Problem, <<>>)};
 item(<<"query">>, #{<<"query">> := #{<<"id">> := Id, <<"from">> := #{<<"name">> := From}} = Q}) ->
     #{type => query, id => Id, sender => From, payload => bytes(<<"payload">>, Q)};
 item(Type, Json) ->
@@ -57,7 +62,8 @@ instance(#{<<"address">> := Address, <<"port">> := Port} = Json) ->
 
 -spec entry(object()) -> grapevine:entry().
 entry(Json) ->
-    (read([key, type, version, count, elements], Json))#{value => bytes(<<"value">>, Json)}.
+    Entry = read([key, type, version, count, elements, element_count], Json),
+    Entry#{value => bytes(<<"value">>, Json)}.
 
 -spec record([object()]) -> #{binary() => binary() | undefined}.
 record(Items) -> maps:from_list([{map_get(<<"key">>, I), bytes(<<"value">>, I)} || I <- Items]).

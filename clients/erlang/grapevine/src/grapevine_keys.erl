@@ -1,0 +1,89 @@
+%% @private
+%% Followed keys. The client's process writes them into its table, and callers read them there.
+%%
+%% The rows are `{{PartName, Key}, Entry}', and `{{PartName, stream}, Stream}' with the stream that
+%% keeps them current, or `none'.
+-module(grapevine_keys).
+
+-export([new/0, take/4, first/1, changes/1, delete/2, get/2, entries/1, is_current/1]).
+-export_type([keys/0]).
+
+-include_lib("kernel/include/logger.hrl").
+
+-type entries() :: #{binary() => grapevine:entry()}.
+-type keys() :: #{
+    current := entries(), reported := entries(), first := none | ok | {error, grapevine:error()}
+}.
+
+%% In the client's process
+
+-spec new() -> keys().
+new() -> #{current => #{}, reported => #{}, first => none}.
+
+-spec take(map(), grapevine_list:stream() | none, grapevine:part(), keys()) -> keys().
+take(#{type := keys} = Item, Stream, {_, Table, Name}, #{current := Old} = Keys) ->
+    #{is_whole := IsWhole, changed := Changed, removed := Removed} = Item,
+    Gone = if IsWhole -> maps:keys(Old) -- maps:keys(Changed); true -> Removed end,
+    Rows = [{{Name, Key}, Entry} || {Key, Entry} <- maps:to_list(Changed)],
+    lists:foreach(fun(Key) -> ets:delete(Table, {Name, Key}) end, Gone),
+    ets:insert(Table, [{{Name, stream}, Stream} | Rows]),
+    Keys#{current := maps:merge(maps:without(Gone, Old), Changed), first := ok};
+take(#{type := stale, error := Error}, _, {_, Table, Name}, #{first := ok} = Keys) ->
+    ?LOG_WARNING("grapevine: followed keys are stale: ~ts", [grapevine:format_error(Error)]),
+    ets:insert(Table, {{Name, stream}, none}),
+    Keys;
+take(#{type := stale, error := Error}, _, _, Keys) -> Keys#{first := {error, Error}};
+take(_, _, _, Keys) -> Keys.
+
+%% Whether the first values have arrived, or why they have not.
+-spec first(keys()) -> none | ok | {error, grapevine:error()}.
+first(#{first := First}) -> First.
+
+%% What differs from the last call.
+-spec changes(keys()) -> {none | {ok, grapevine:item()}, keys()}.
+changes(#{current := Same, reported := Same} = Keys) -> {none, Keys};
+changes(#{current := New, reported := Old} = Keys) ->
+    Changes = [
+        #{type => key, key => Key, entry => maps:get(Key, New, undefined)}
+     || Key <- maps:keys(maps:merge(Old, New)), maps:find(Key, Old) =/= maps:find(Key, New)
+    ],
+    {{ok, #{type => keys, changes => by_key(Changes)}}, Keys#{reported := New}}.
+
+-spec delete(grapevine:part(), keys()) -> ok.
+delete({_, Table, Name}, #{current := Current}) ->
+    lists:foreach(fun(Key) -> ets:delete(Table, {Name, Key}) end, [stream | maps:keys(Current)]).
+
+%% In any process
+
+-spec get(grapevine:part(), binary()) -> grapevine:result(grapevine:entry()).
+get(Part, Key) ->
+    case read(Part, fun(Table, Name) -> ets:lookup(Table, {Name, Key}) end) of
+        {[{_, Entry}], _} -> {ok, Entry};
+        {[], _} -> {error, not_found};
+        closed -> {error, closed}
+    end.
+
+-spec entries(grapevine:part()) -> grapevine:result([grapevine:entry()]).
+entries(Part) ->
+    case read(Part, fun(Table, Name) -> ets:match_object(Table, {{Name, '_'}, '_'}) end) of
+        {Rows, _} -> {ok, by_key([Entry || {{_, Key}, Entry} <- Rows, is_binary(Key)])};
+        closed -> {error, closed}
+    end.
+
+-spec is_current(grapevine:part()) -> boolean().
+is_current(Part) ->
+    case read(Part, fun(_, _) -> [] end) of
+        {_, Stream} -> not grapevine_list:is_stale(#{stream => Stream, choices => []});
+        closed -> false
+    end.
+
+%% The stream is read last and deleted first, so that no key of a closed part looks deleted.
+read({_, Table, Name}, Fun) ->
+    try
+        Rows = Fun(Table, Name),
+        {Rows, ets:lookup_element(Table, {Name, stream}, 2)}
+    catch
+        error:badarg -> closed
+    end.
+
+by_key(Maps) -> lists:sort(fun(#{key := A}, #{key := B}) -> A =< B end, Maps).
