@@ -94,8 +94,12 @@ func (c *Client) DeleteRecord(ctx context.Context, key string) error {
 
 // Get returns a key of the shared map, or nil.
 func (c *Client) Get(ctx context.Context, key string) (*Entry, error) {
+	begunAt := time.Now()
 	entry, err := Request[*Entry](ctx, c, "GET", "state/"+escape(key), nil)
-	return entry, allowMissingKey(err)
+	if err != nil {
+		return nil, allowMissingKey(err)
+	}
+	return c.whole(ctx, entry, begunAt)
 }
 
 // Put sets a value, which expires after ttl unless that is 0.
@@ -133,7 +137,7 @@ func (c *Client) Entries(ctx context.Context, prefix string) ([]Entry, error) {
 	var found []Entry
 	for after, begunAt := "", time.Now(); ; {
 		var page struct {
-			Entries []Entry
+			Entries []*Entry
 			Next    string
 		}
 		path := "state?limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after)
@@ -141,10 +145,38 @@ func (c *Client) Entries(ctx context.Context, prefix string) ([]Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if found, after = append(found, page.Entries...), page.Next; after == "" {
+		for _, each := range page.Entries {
+			if each, err = c.whole(ctx, each, begunAt); err != nil {
+				return nil, err
+			} else if each != nil {
+				found = append(found, *each)
+			}
+		}
+		if after = page.Next; after == "" {
 			return found, nil
 		}
 	}
+}
+
+// whole reads the further pages of a set, which can be deleted or replaced meanwhile.
+func (c *Client) whole(ctx context.Context, page *Entry, begunAt time.Time) (*Entry, error) {
+	if page == nil || page.Type != "set" || page.Count <= int64(len(page.Elements)) {
+		return page, nil
+	}
+	var all []string
+	for len(page.Elements) > 0 {
+		all = append(all, page.Elements...)
+		path := "state/" + escape(page.Key) + "?elements_after=" + escape(all[len(all)-1])
+		page = &Entry{}
+		err := c.http.do(ctx, call{method: "GET", path: path, answer: page, begunAt: begunAt})
+		if err != nil {
+			return nil, allowMissingKey(err)
+		}
+	}
+	if page.Type == "set" {
+		page.Elements, page.Count = all, int64(len(all))
+	}
+	return page, nil
 }
 
 func (c *Client) change(ctx context.Context, key string, body object) (Entry, error) {

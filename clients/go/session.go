@@ -239,11 +239,12 @@ func (s *session) put(p *part) error {
 	var answer struct{ Cursor string }
 	path := "sessions/" + current.id + "/" + p.route + "/" + p.name
 	err := s.http.once(s.http.life, call{method: "PUT", path: path, body: body, answer: &answer})
+	isSessionLost := refusal(err).Status == 404 && refusal(err).Field != "path"
 	switch status := refusal(err).Status; {
 	case err == nil:
 		p.heldBy = current
 		p.update(func() { p.kind.accepted(answer.Cursor) })
-	case status == 0 || status == 401 || status == 404 || status == 429 || status >= 500:
+	case isSessionLost || status == 0 || status == 401 || status == 429 || status >= 500:
 		s.drop(err)
 	default:
 		s.remove(p, err)

@@ -18,7 +18,7 @@ type Entry struct {
 	Type     string // value, counter or set
 	Version  string
 	Value    []byte `json:"value_base64"`
-	Count    int64
+	Count    int64  // Of a set: all elements. Writes and subscriptions list only 1,024 of them.
 	Elements []string
 }
 
@@ -27,10 +27,14 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	type plain Entry
 	var wire struct {
 		plain
-		Text *string `json:"value"`
+		Text         *string `json:"value"`
+		ElementCount int64   `json:"element_count"`
 	}
 	err := json.Unmarshal(data, &wire)
 	*e = Entry(wire.plain)
+	if e.Type == "set" {
+		e.Count = wire.ElementCount
+	}
 	if wire.Text != nil {
 		e.Value = []byte(*wire.Text)
 	}

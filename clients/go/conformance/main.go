@@ -142,6 +142,8 @@ func obey(l line) (answer any, err error) {
 		parts[l.Part], err = client.Register(ctx, l.Service)
 	case "lookup":
 		parts[l.Part], err = client.Lookup(ctx, l.Name, l.Tags...)
+	case "follow":
+		parts[l.Part], err = client.Follow(ctx, l.Prefix)
 	case "lookup_each":
 		return lookupEach(l)
 	case "serve":
@@ -149,6 +151,9 @@ func obey(l line) (answer any, err error) {
 	case "close":
 		parts[l.Part].Close()
 	default:
+		if keys, ok := parts[l.Part].(*gv.FollowedKeys); ok {
+			return onKeys(keys, l)
+		}
 		if l.Part != "" {
 			return onPart(l)
 		}
@@ -189,6 +194,12 @@ func request(l line) (any, error) {
 	case "entries":
 		entries, err := client.Entries(ctx, l.Prefix)
 		return len(entries), err
+	case "list":
+		entries, err := client.Entries(ctx, l.Prefix)
+		return inOrder(entries), err
+	case "set_size":
+		entry, err := client.ChangeSet(ctx, l.Key, l.Add, nil)
+		return entry.Count, err
 	case "ask":
 		query := gv.Query{Name: l.Name, Payload: payload, Where: l.Where, Timeout: l.Timeout}
 		result, err := client.Ask(ctx, query)
@@ -273,6 +284,29 @@ func onPart(l line) (any, error) {
 		return ids, nil
 	}
 	panic(l.Do)
+}
+
+func onKeys(keys *gv.FollowedKeys, l line) (any, error) {
+	switch l.Do {
+	case "text":
+		return keys.Text(l.Key, "none"), nil
+	case "copy":
+		return inOrder(keys.Entries()), nil
+	case "changes":
+		changes, err := keys.Changes(ctx)
+		return inOrder(changes), err
+	case "is_stale":
+		return keys.IsStale(), nil
+	}
+	panic(l.Do)
+}
+
+func inOrder[T any](values []T) []string {
+	texts := []string{}
+	for _, value := range values {
+		texts = append(texts, describe(value))
+	}
+	return texts
 }
 
 func lookupEach(l line) (found int, err error) {
