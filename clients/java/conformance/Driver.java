@@ -6,6 +6,7 @@ import grapevine.Client;
 import grapevine.DrainResult;
 import grapevine.Entry;
 import grapevine.Filter;
+import grapevine.FollowedKeys;
 import grapevine.GrapevineException.Closed;
 import grapevine.GrapevineException.NoAnswer;
 import grapevine.GrapevineException.NoInstance;
@@ -106,6 +107,7 @@ public final class Driver {
       case "subscribe" -> parts.put(name, client.subscribe(filter()));
       case "register" -> parts.put(name, client.register(service()));
       case "lookup" -> parts.put(name, client.lookup(line.text("name"), texts("tags")));
+      case "follow" -> parts.put(name, client.follow(line.text("prefix")));
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
       case "close" -> parts.get(name).close();
       case "report" -> ((Registration) parts.get(name)).report(health(), line.text("output"));
@@ -144,6 +146,8 @@ public final class Driver {
               .filter(Optional::isPresent)
               .count();
       case "entries" -> client.entries(line.text("prefix")).size();
+      case "list" -> inOrder(client.entries(line.text("prefix")));
+      case "set_size" -> client.changeSet(key, List.of(texts("add")), List.of()).count();
       case "ask" -> {
         var result = client.ask(line.text("name"), payload, duration("timeout_ms"), texts("where"));
         var missing = result.missing().keySet().stream().map(name -> name + " is missing");
@@ -166,7 +170,11 @@ public final class Driver {
       case "random" -> distinct(Stream.generate(((Lookup) part)::random).limit(500));
       case "nearest" -> distinct(Stream.generate(((Lookup) part)::nearest).limit(500));
       case "pick" -> distinct(Stream.generate(((Lookup) part)::pick).limit(500));
-      case "is_stale" -> ((Lookup) part).isStale();
+      case "text" -> ((FollowedKeys) part).text(line.text("key"), "none");
+      case "copy" -> inOrder(((FollowedKeys) part).entries());
+      case "changes" -> inOrder(((FollowedKeys) part).changes(LONG));
+      case "is_stale" ->
+          part instanceof FollowedKeys keys ? keys.isStale() : ((Lookup) part).isStale();
       case "call" -> {
         for (int count = 1; count < number("count"); count++) call((Lookup) part);
         yield call((Lookup) part);
@@ -265,6 +273,10 @@ public final class Driver {
 
   private static List<String> distinct(Stream<?> values) {
     return values.map(Driver::describe).distinct().sorted().toList();
+  }
+
+  private static List<String> inOrder(List<?> values) {
+    return values.stream().map(Driver::describe).toList();
   }
 
   private static String describe(Object value) {

@@ -128,12 +128,18 @@ public final class Client implements AutoCloseable {
   }
 
   public void deleteRecord(String key) {
-    onKey("DELETE", "record/" + escape(key));
+    onKey("DELETE", "record/" + escape(key), limit());
   }
 
   /** A key of the shared map. */
   public Optional<Entry> get(String key) {
-    return onKey("GET", "state/" + escape(key)).map(found -> found.as(Entry.class));
+    var limit = limit();
+    return onKey("GET", "state/" + escape(key), limit).flatMap(first -> whole(first, limit));
+  }
+
+  /** Waits for the present keys that begin with the prefix, and keeps a copy of them current. */
+  public FollowedKeys follow(String prefix) {
+    return new FollowedKeys(session, prefix).open(limit());
   }
 
   public Entry put(String key, String text) {
@@ -156,7 +162,7 @@ public final class Client implements AutoCloseable {
   }
 
   public void delete(String key) {
-    onKey("DELETE", "state/" + escape(key));
+    onKey("DELETE", "state/" + escape(key), limit());
   }
 
   /** All keys of the shared map that begin with the prefix, sorted. */
@@ -167,7 +173,7 @@ public final class Client implements AutoCloseable {
     do {
       String query = "limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after);
       Json page = http.request("GET", "state?" + query, null, limit, Duration.ZERO);
-      page.each("entries").forEach(each -> found.add(each.as(Entry.class)));
+      page.each("entries").forEach(each -> whole(each, limit).ifPresent(found::add));
       after = page.text("next");
     } while (!after.isEmpty());
     return found;
@@ -197,13 +203,28 @@ public final class Client implements AutoCloseable {
   }
 
   private Entry change(String key, Object body) {
-    return request("PUT", "state/" + escape(key), body).as(Entry.class);
+    return Entry.read(request("PUT", "state/" + escape(key), body));
+  }
+
+  /** Reads the further pages of a set, which can be deleted or replaced meanwhile. */
+  private Optional<Entry> whole(Json first, TimeLimit limit) {
+    Entry page = Entry.read(first);
+    if (page.elements() == null || page.count() <= page.elements().size()) return Optional.of(page);
+    String path = "state/" + escape(page.key()) + "?elements_after=";
+    var all = new ArrayList<String>();
+    while (all.addAll(page.elements())) {
+      var next = onKey("GET", path + escape(all.get(all.size() - 1)), limit).map(Entry::read);
+      if (next.map(Entry::elements).isEmpty()) return next;
+      page = next.get();
+    }
+    return Optional.of(
+        new Entry(page.key(), "set", page.version(), null, all.size(), List.copyOf(all)));
   }
 
   /** Empty if the key does not exist. */
-  private Optional<Json> onKey(String method, String path) {
+  private Optional<Json> onKey(String method, String path, TimeLimit limit) {
     try {
-      return Optional.of(request(method, path, null));
+      return Optional.of(http.request(method, path, null, limit, Duration.ZERO));
     } catch (Refused refused) {
       if (refused.status == 404 && refused.field.equals("key")) return Optional.empty();
       throw refused;

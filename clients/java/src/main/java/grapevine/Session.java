@@ -266,7 +266,8 @@ final class Session {
       answer = change("PUT", streamId + "/" + part.route + "/" + part.name, body);
       part.acceptedIn = streamId;
     } catch (Refused refused) {
-      if (refused.status >= 500 || Set.of(401, 404, 429).contains(refused.status)) throw refused;
+      if (refused.status == 404 && !refused.field.equals("path")) throw refused;
+      if (refused.status >= 500 || Set.of(401, 429).contains(refused.status)) throw refused;
       if (!refuse(part, refused))
         warn("one of the " + part.route + " has ended: " + refused.getMessage());
     } finally {

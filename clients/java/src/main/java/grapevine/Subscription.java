@@ -81,7 +81,7 @@ public final class Subscription extends Part {
       case "missed", "state_reload" -> data.as(Item.Missed.class);
       case "member" -> data.as(Item.MemberChange.class);
       case "record" -> new Item.RecordChange(data.text("member"), readRecord(data.each("changes")));
-      case "state" -> data.as(Item.KeyChange.class);
+      case "state" -> new Item.KeyChange(data.text("key"), Entry.read(data.get("entry")));
       case "service" -> data.as(Item.ServiceChange.class);
       default -> null;
     };

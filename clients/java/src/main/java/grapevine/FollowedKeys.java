@@ -1,0 +1,98 @@
+package grapevine;
+
+import grapevine.GrapevineException.Refused;
+import grapevine.GrapevineException.Unavailable;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** A copy of the keys below a prefix. Reads use whole keys, and do not wait. */
+public final class FollowedKeys extends Part {
+  private volatile SortedMap<String, Json> current = new TreeMap<>(); // Replaced, never changed.
+  private SortedMap<String, Json> reported = current;
+  private volatile String listedIn = ""; // The id of the session that keeps it current.
+  private volatile boolean isKnown;
+  private volatile Refused problem;
+
+  FollowedKeys(Session session, String prefix) {
+    super(session, "keys", Map.of("prefix", prefix));
+  }
+
+  public Optional<Entry> get(String key) {
+    return Optional.ofNullable(current.get(key)).map(Entry::read);
+  }
+
+  /** The value as UTF-8, or the fallback if the key has none. */
+  public String text(String key, String fallback) {
+    return get(key).map(Entry::text).orElse(fallback);
+  }
+
+  /** Sorted by key. */
+  public List<Entry> entries() {
+    return current.values().stream().map(Entry::read).toList();
+  }
+
+  /** True while the daemon does not keep the copy current. */
+  public boolean isStale() {
+    return error != null || !session.isLive(listedIn);
+  }
+
+  /**
+   * Waits for keys that differ from the last call; at first all do. Empty after the timeout, or
+   * when it is closed.
+   */
+  public List<Item.KeyChange> changes(Duration timeout) {
+    var limit = TimeLimit.after(timeout);
+    List<Item.KeyChange> found = List.of();
+    while (found.isEmpty() && until(() -> current != reported, limit.left())) {
+      synchronized (lock) {
+        var keys = new TreeSet<>(current.keySet());
+        keys.addAll(reported.keySet());
+        keys.removeIf(key -> Objects.equals(reported.get(key), current.get(key)));
+        found = keys.stream().map(key -> new Item.KeyChange(key, get(key).orElse(null))).toList();
+        reported = current;
+      }
+    }
+    return found;
+  }
+
+  FollowedKeys open(TimeLimit limit) {
+    try {
+      session.add(this, limit);
+      until(() -> isKnown || (problem != null && problem.status != 503), limit.left());
+      if (error != null) throw error;
+      if (isKnown) return this;
+      if (problem != null) throw problem;
+      throw new Unavailable("no keys have arrived", session.failure, false);
+    } catch (GrapevineException failure) {
+      session.remove(this);
+      if (!(failure instanceof Refused refused && refused.field.equals("path"))) throw failure;
+      throw new Refused(
+          404, "the daemon is too old to follow keys", "upgrade and restart it", "path");
+    }
+  }
+
+  @Override
+  void take(Json item) {
+    if (item.text("type").equals("stale")) {
+      Json why = item.get("problem");
+      int status = (int) why.number("status");
+      problem = new Refused(status, why.text("detail"), why.text("cure"), why.text("field"));
+      listedIn = "";
+      if (isKnown) Session.warn("followed keys are stale: " + problem.getMessage());
+    } else if (item.text("type").equals("keys")) {
+      SortedMap<String, Json> found =
+          item.is("is_whole") ? new TreeMap<>() : new TreeMap<>(current);
+      item.each("removed").forEach(key -> found.remove(key.text()));
+      item.each("changed").forEach(entry -> found.put(entry.text("key"), entry));
+      current = found;
+      listedIn = session.id;
+      isKnown = true;
+    }
+  }
+}
