@@ -29,6 +29,12 @@ class Driver
   def change_set(key:, **given) = describe(@client.change_set(key, **given))
   def delete(key:) = @client.delete(key)
   def entries(prefix:) = @client.entries(prefix).size
+  def list(prefix:) = @client.entries(prefix).map { describe(_1) }
+  def set_size(key:, add:) = @client.change_set(key, add:).element_count
+  def follow(part:, prefix:) = @parts[part] = @client.follow(prefix)
+  def text(part:, key:) = @parts[part].text(key, 'none')
+  def copy(part:) = @parts[part].entries.map { describe(_1) }
+  def changes(part:) = @parts[part].changes.map { describe(_1) }
   def subscribe(part:, topics: [], **given) = @parts[part] = @client.subscribe(*topics, **given)
   def register(part:, name:, **given) = @parts[part] = @client.register(name, **given)
   def lookup(part:, name:, **given) = @parts[part] = @client.lookup(name, **given)

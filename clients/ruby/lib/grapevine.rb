@@ -10,7 +10,7 @@ require 'socket'
 require 'uri'
 
 %w[values support hooks discovery port_owner connection http session stream parts registration
-   balancer saved_list lookup client].each do |file|
+   balancer saved_list lookup followed_keys client].each do |file|
   require_relative "grapevine/#{file}"
 end
 

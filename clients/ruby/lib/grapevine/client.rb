@@ -98,7 +98,15 @@ module Grapevine
     def set_record(key, value) = on_key(:put, 'record', key, { value: }).then { nil }
     def delete_record(key) = if_present { on_key(:delete, 'record', key) }.then { nil }
 
-    def get(key) = if_present { Entry.read(on_key(:get, 'state', key)) }
+    def get(key)
+      deadline = @http.deadline
+      if_present { whole(on_key(:get, 'state', key), deadline) }
+    end
+
+    # Returns FollowedKeys with the present keys that begin with the prefix. With a block it yields
+    # and closes that.
+    def follow(prefix, &block) = Support.scoped(FollowedKeys.new(@session, prefix), &block)
+
     def delete(key) = if_present { on_key(:delete, 'state', key) }.then { nil }
 
     # Sets a value, which expires after `ttl` if that is given.
@@ -115,16 +123,17 @@ module Grapevine
 
     # Yields the entries whose keys begin with the prefix, sorted, and fetches them page by page.
     # Without a block it returns an Enumerator.
-    def each_entry(prefix = '')
-      return enum_for(:each_entry, prefix) unless block_given?
+    def each_entry(prefix = '', &block)
+      return enum_for(:each_entry, prefix) unless block
 
       after = ''
       deadline = @http.deadline
       while after
         query = "limit=1000&prefix=#{Support.escape(prefix)}&after=#{Support.escape(after)}"
         page = @http.request('GET', "state?#{query}", deadline:)
+        found = page['entries'].filter_map { |data| if_present { whole(data, deadline) } }
         left = Support.left(deadline)
-        page['entries'].each { |data| yield Entry.read(data) }
+        found.each(&block)
         deadline = Support.deadline(left) # The time of the block does not count.
         after = page['next'].to_s[/.+/m]
       end
@@ -136,6 +145,20 @@ module Grapevine
 
     def on_key(verb, map, key, body = nil) = request(verb, "#{map}/#{Support.escape(key)}", body)
     def change(key, body) = Entry.read(on_key(:put, 'state', key, body.compact))
+
+    # Reads the further pages of a set, which can be deleted or replaced meanwhile.
+    def whole(page, deadline)
+      return Entry.read(page) if page['element_count'].to_i <= page['elements'].to_a.size
+
+      path = "state/#{Support.escape(page['key'])}?elements_after="
+      all = []
+      while page['elements']&.any?
+        all.concat(page['elements'])
+        page = @http.request('GET', path + Support.escape(all.last), deadline:)
+      end
+      page.update('elements' => all, 'element_count' => all.size) if page['type'] == 'set'
+      Entry.read(page)
+    end
 
     def if_present
       yield

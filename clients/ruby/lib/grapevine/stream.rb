@@ -82,7 +82,7 @@ module Grapevine
 
       answer = request('PUT', "#{part.route}/#{part.link.name}", body)
     rescue Refused => e
-      raise if e.status >= 500 || [401, 404, 429].include?(e.status)
+      raise if e.status >= 500 || ([401, 404, 429].include?(e.status) && e.field != 'path')
 
       part.refused
       is_reported = @session.change do

@@ -101,7 +101,8 @@ module Grapevine
   end
 
   # A key of the shared map. By its type (value, counter or set) it has value, count or elements.
-  Entry = Value.define(:key, :type, :version, :value, :count, :elements) do
+  # Writes and subscriptions list only 1,024 of the `element_count` elements.
+  Entry = Value.define(:key, :type, :version, :value, :count, :elements, :element_count) do
     def self.read(data) = data && new(data, value: Support.bytes_at(data, 'value'))
   end
 

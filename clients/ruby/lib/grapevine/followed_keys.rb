@@ -1,0 +1,91 @@
+# frozen_string_literal: true
+
+module Grapevine
+  # A copy of the keys below a prefix. Reads use whole keys, and do not wait for the daemon.
+  class FollowedKeys < Part
+    # Waits for the present values.
+    def initialize(session, prefix)
+      super(session, { prefix: })
+      @reported = {}
+      @current = nil # Replaced, never changed.
+      wait_for_values(session.http.deadline)
+      is_open = true
+    rescue Refused => e
+      raise unless e.field == 'path'
+
+      raise Refused.new(404, { 'detail' => 'the daemon is too old to follow keys',
+                               'cure' => 'upgrade and restart it', 'field' => 'path' })
+    ensure
+      session.finish(self) if link && !is_open
+    end
+
+    def get(key) = current[key]
+
+    # The value as UTF-8, or the default if the key has none.
+    def text(key, default = '') = get(key)&.value&.then { Support.text(_1) } || default
+
+    def entries = current.values.sort_by(&:key)
+
+    # True while the daemon does not keep the copy current.
+    def stale?
+      @session.resume
+      closed? || !@listed_in || @listed_in != @session.id || Support.now > @session.fresh_until
+    end
+
+    # Waits for keys that differ from the last call; at first all do. Empty after the timeout.
+    def changes(timeout: nil) = wait_until(Support.deadline(timeout)) { poll } || []
+
+    def route = 'keys' # :nodoc:
+
+    def deliver(item) # :nodoc:
+      super
+      return unless item['type'] == 'stale' && @current
+
+      @session.http.log("followed keys are stale: #{@problem.message}")
+    end
+
+    private
+
+    def shared_with_child? = true
+
+    def wait_for_values(deadline)
+      @session.add(self)
+      wait_until(deadline) { @current || (@problem && @problem.status != 503) }
+      raise @problem || Unavailable.new("no keys have arrived: #{@session.trouble}") unless @current
+    end
+
+    def current
+      if @is_inherited # No thread has followed the changes since the fork.
+        @session.resume
+        deadline = Support.deadline(Session::GRACE_SECONDS)
+        @session.wait(deadline) { !@is_inherited || closed? || @session.failure }
+        @is_inherited = false
+      end
+      @current
+    end
+
+    def poll
+      return if @reported.equal?(@current)
+
+      keys = (@reported.keys | @current.keys).reject do |key|
+        @reported[key].equal?(@current[key]) || @reported[key] == @current[key]
+      end
+      @reported = @current
+      keys.sort.map { |key| KeyChange.new(key:, entry: @current[key]) } if keys.any?
+    end
+
+    def handle(item)
+      case item['type']
+      when 'stale'
+        @problem = Refused.new(item['problem']['status'], item['problem'])
+        @listed_in = nil
+      when 'keys'
+        found = item['is_whole'] ? {} : @current.except(*item['removed'])
+        item['changed'].each { |data| found[data['key']] = Entry.read(data) }
+        @current = found
+        @listed_in = @session.id
+      end
+      @is_inherited = false
+    end
+  end
+end
