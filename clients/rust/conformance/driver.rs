@@ -59,6 +59,7 @@ enum Part {
     Registration(Registration),
     Lookup(Lookup),
     Handler(Handler),
+    Keys(grapevine::FollowedKeys),
 }
 
 #[derive(Default)]
@@ -134,7 +135,7 @@ impl Driver {
                     .push(process::Command::new(words[0]).args(&words[1..]).spawn().unwrap());
                 return Ok(json!(self.children.last().map(process::Child::id)));
             }
-            "subscribe" | "register" | "lookup" | "serve" => {
+            "subscribe" | "register" | "lookup" | "serve" | "follow" => {
                 let part = make(self.client.as_ref().unwrap(), line)?;
                 self.replaced.extend(self.parts.insert(line.text("part").into(), part));
             }
@@ -145,6 +146,7 @@ impl Driver {
                 Part::Subscription(part) => return on_subscription(part, verb, line),
                 Part::Registration(part) => return on_registration(part, verb, line),
                 Part::Lookup(part) => return on_lookup(part, verb, line),
+                Part::Keys(part) => return on_keys(part, verb, line),
                 Part::Handler(part) => part.close(),
             },
         }
@@ -169,6 +171,7 @@ fn make(client: &Client, line: &Line) -> Result<Part> {
         "subscribe" => Part::Subscription(client.subscribe(filter(line))?),
         "register" => Part::Registration(client.register(service(line)?)?),
         "lookup" => Part::Lookup(client.lookup(line.text("name"), &line.texts("tags"))?),
+        "follow" => Part::Keys(client.follow(line.text("prefix"))?),
         _ => Part::Handler(client.serve(line.text("name"), echo)?),
     })
 }
@@ -258,6 +261,8 @@ fn request(client: &Client, line: &Line) -> Result<Value> {
         "change_set" => entry(client.change_set(key, &line.texts("add"), &line.texts("remove"))?),
         "delete" => client.delete(key).map(Value::from)?,
         "entries" => json!(client.entries(line.text("prefix"))?.len()),
+        "list" => client.entries(line.text("prefix"))?.into_iter().map(entry).collect(),
+        "set_size" => json!(client.change_set(key, &line.texts("add"), &[])?.count),
         "ask" => {
             let timeout = line.time("timeout_ms").unwrap_or(Duration::from_secs(2));
             let got = client.ask(line.text("name"), payload, &line.texts("where"), timeout)?;
@@ -299,6 +304,24 @@ fn on_registration(part: &Registration, verb: &str, line: &Line) -> Result<Value
         _ => panic!("unknown verb {verb}"),
     }
     Ok(Value::Null)
+}
+
+fn on_keys(part: &grapevine::FollowedKeys, verb: &str, line: &Line) -> Result<Value> {
+    let describe = |entry: Option<Arc<Entry>>| describe_entry(entry.as_deref().cloned());
+    Ok(match verb {
+        "text" => json!(part.text(line.text("key"), "none")),
+        "copy" => part.entries().into_iter().map(Some).map(describe).collect(),
+        "changes" => {
+            let all = part.changes(Duration::MAX)?.into_iter();
+            all.map(|(key, entry)| format!("key {key} {}", describe(entry))).collect()
+        }
+        "is_stale" => json!(part.is_stale()),
+        "close" => {
+            part.close();
+            Value::Null
+        }
+        _ => panic!("unknown verb {verb}"),
+    })
 }
 
 fn on_lookup(part: &Lookup, verb: &str, line: &Line) -> Result<Value> {

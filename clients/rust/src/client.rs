@@ -107,7 +107,8 @@ impl Client {
 
     /// A key of the shared map.
     pub fn get(&self, key: &str) -> Result<Option<Entry>> {
-        self.if_present("GET", "state", key)
+        let deadline = self.deadline();
+        self.if_present("GET", "state", key)?.map_or(Ok(None), |first| self.whole(first, deadline))
     }
 
     /// Sets a value, which expires after `ttl`.
@@ -139,7 +140,9 @@ impl Client {
         loop {
             let path = format!("state?limit=1000&prefix={}&after={after}", escape(prefix));
             let page = self.session().http.request(&call("GET", &path, Value::Null, deadline))?;
-            found.extend(Vec::<Entry>::deserialize(&page["entries"])?);
+            for first in Vec::<Entry>::deserialize(&page["entries"])? {
+                found.extend(self.whole(first, deadline)?);
+            }
             after = escape(page["next"].as_str().unwrap_or_default());
             if after.is_empty() {
                 return Ok(found);
@@ -163,6 +166,28 @@ impl Client {
 
     fn change(&self, key: &str, body: Value) -> Result<Entry> {
         self.request("PUT", &format!("state/{}", escape(key)), body)
+    }
+
+    /// Reads the further pages of a set, which can be deleted or replaced meanwhile.
+    fn whole(&self, mut page: Entry, deadline: Deadline) -> Result<Option<Entry>> {
+        if page.count <= page.elements.len() as i64 {
+            return Ok(Some(page));
+        }
+        let mut all = Vec::new();
+        while let Some(last) = page.elements.last() {
+            let path = format!("state/{}?elements_after={}", escape(&page.key), escape(last));
+            all.append(&mut page.elements);
+            page = match self.session().http.request(&call("GET", &path, Value::Null, deadline)) {
+                Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => {
+                    return Ok(None)
+                }
+                other => Entry::deserialize(other?)?,
+            };
+        }
+        if page.kind == "set" {
+            (page.count, page.elements) = (all.len() as i64, all);
+        }
+        Ok(Some(page))
     }
 
     fn if_present<T: DeserializeOwned>(

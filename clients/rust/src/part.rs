@@ -13,6 +13,10 @@ pub trait Kind: Send + 'static {
     /// The daemon has refused the part, or the token.
     fn refused(&mut self) {}
     fn take(&mut self, item: &Value) -> Result<()>;
+    /// For the log, after `take`.
+    fn warning(&self) -> Option<String> {
+        None
+    }
 }
 
 pub struct Part<K: ?Sized> {
@@ -21,7 +25,7 @@ pub struct Part<K: ?Sized> {
     pub is_deleted: bool,  // The daemon has confirmed that.
     pub has_stream: bool,
     pub is_unreachable: bool, // As in the `Link`.
-    pub has_list: bool,       // The present stream has brought it a list of instances.
+    pub has_list: bool,       // The present stream has brought it its instances or keys.
     pub error: Option<Error>,
     pub kind: K,
 }

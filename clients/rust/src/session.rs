@@ -119,9 +119,7 @@ impl Session {
         match (result, link.part(*name)) {
             (Ok(answer), Some(part)) => part.lock().kind.accepted(body, &answer),
             (Ok(_), None) => {}
-            (Err(no), _) if matches!(no.status(), None | Some(401 | 404 | 429 | 500..)) => {
-                return Err(no)
-            }
+            (Err(no), _) if ends_stream(&no) => return Err(no),
             (Err(no), part) => {
                 if let Some(part) = part {
                     part.lock().kind.refused();
@@ -205,11 +203,14 @@ impl Session {
                     item["reason"]
                 )));
             } else if let Some(part) = part {
-                part.update(|part| {
+                let warning = part.update(|part| {
                     part.is_attached &= item["type"] != "paused";
-                    part.has_list |= item["type"] == "instances";
-                    part.kind.take(&item)
+                    part.has_list |= item["type"] == "instances" || item["type"] == "keys";
+                    part.kind.take(&item).map(|()| part.kind.warning())
                 })?;
+                if let Some(text) = warning {
+                    log::warn!("{text}");
+                }
             }
         }
     }
@@ -222,6 +223,12 @@ impl Session {
         let done = self.link.update(|link| (!link.is_closed).then(|| link.set_stream(stream)));
         done.map(|()| id).ok_or(Error::Closed)
     }
+}
+
+/// A route that an older daemon lacks ends only the part.
+fn ends_stream(error: &Error) -> bool {
+    let is_unknown_route = matches!(error, Error::Refused(no) if no.field == "path");
+    !is_unknown_route && matches!(error.status(), None | Some(401 | 404 | 429 | 500..))
 }
 
 fn panic_reason<'a>() -> Option<&'a str> {

@@ -68,6 +68,8 @@ pub struct Entry {
     pub version: String,
     #[serde(flatten, deserialize_with = "bytes")]
     pub value: Vec<u8>,
+    /// Of a set: all its elements. Writes and subscriptions list only 1,024 of them.
+    #[serde(alias = "element_count")]
     pub count: i64,
     pub elements: Vec<String>,
 }

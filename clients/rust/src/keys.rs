@@ -1,0 +1,123 @@
+use crate::error::{unavailable, Error, Refusal, Result};
+use crate::part::{Handle, Kind};
+use crate::{deadline::Deadline, Client, Entry};
+use serde::Deserialize;
+use serde_json::{json, Value};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// A copy of the keys below a prefix. Reads use whole keys, and do not wait.
+#[derive(Debug)]
+#[must_use = "dropping it ends the following"]
+pub struct FollowedKeys(Handle<Entries>);
+
+#[derive(Default)]
+struct Entries {
+    prefix: String,
+    current: BTreeMap<String, Arc<Entry>>,
+    reported: BTreeMap<String, Arc<Entry>>,
+    is_known: bool,
+    problem: Option<Refusal>, // Why the daemon does not keep them current.
+}
+
+impl Entries {
+    fn is_answered(&self) -> bool {
+        self.is_known || matches!(&self.problem, Some(it) if it.status != 503)
+    }
+}
+
+impl Kind for Entries {
+    fn body(&self) -> Option<Value> {
+        Some(json!({ "prefix": self.prefix }))
+    }
+
+    fn take(&mut self, item: &Value) -> Result<()> {
+        if item["type"] == "stale" {
+            self.problem = Some(Refusal::deserialize(&item["problem"])?);
+        } else if item["type"] == "keys" {
+            let changed = Vec::<Entry>::deserialize(&item["changed"])?;
+            for key in Vec::<&str>::deserialize(&item["removed"])? {
+                self.current.remove(key);
+            }
+            if item["is_whole"] == true {
+                self.current.clear();
+            }
+            self.current.extend(changed.into_iter().map(|it| (it.key.clone(), Arc::new(it))));
+            (self.is_known, self.problem) = (true, None);
+        }
+        Ok(())
+    }
+
+    fn warning(&self) -> Option<String> {
+        let problem = self.problem.clone().filter(|_| self.is_known)?;
+        Some(format!("followed keys are stale: {}", Error::Refused(problem)))
+    }
+}
+
+impl Client {
+    /// Waits for the present keys that begin with `prefix`, and keeps a copy of them current.
+    pub fn follow(&self, prefix: &str) -> Result<FollowedKeys> {
+        FollowedKeys::open(self, prefix, self.deadline()).map_err(|error| match error {
+            Error::Refused(no) if no.field == "path" => Error::Refused(Refusal {
+                detail: "the daemon is too old to follow keys".into(),
+                cure: "upgrade and restart it".into(),
+                ..no
+            }),
+            other => other,
+        })
+    }
+}
+
+impl FollowedKeys {
+    pub fn get(&self, key: &str) -> Option<Arc<Entry>> {
+        self.0.part.lock().kind.current.get(key).cloned()
+    }
+
+    /// The value as UTF-8, or `default` if the key has none.
+    pub fn text(&self, key: &str, default: &str) -> String {
+        let entry = self.get(key).filter(|it| it.kind == "value");
+        entry.map_or_else(|| default.into(), |it| String::from_utf8_lossy(&it.value).into_owned())
+    }
+
+    /// Sorted by key.
+    pub fn entries(&self) -> Vec<Arc<Entry>> {
+        self.0.part.lock().kind.current.values().cloned().collect()
+    }
+
+    /// True while the daemon does not keep the copy current.
+    pub fn is_stale(&self) -> bool {
+        let is_fresh = self.0.client.session().link.lock().is_fresh(Instant::now());
+        let part = self.0.part.lock();
+        !is_fresh || !part.has_list || part.error.is_some() || part.kind.problem.is_some()
+    }
+
+    /// Waits for keys that differ from the last call; at first all do. A deleted key has `None`.
+    /// Empty after the timeout.
+    pub fn changes(&self, timeout: Duration) -> Result<BTreeMap<String, Option<Arc<Entry>>>> {
+        let mut part = self.0.wait(timeout, |it| it.kind.current != it.kind.reported)?;
+        let now = part.kind.current.clone();
+        let old = std::mem::replace(&mut part.kind.reported, now);
+        let now = &part.kind.current;
+        let keys = old.keys().chain(now.keys()).filter(|&key| old.get(key) != now.get(key));
+        Ok(keys.map(|key| (key.clone(), now.get(key).cloned())).collect())
+    }
+
+    pub fn close(&self) {
+        self.0.close();
+    }
+
+    fn open(client: &Client, prefix: &str, deadline: Deadline) -> Result<Self> {
+        let entries = Entries { prefix: prefix.into(), ..Entries::default() };
+        let mut handle = Handle::add(client, "keys", entries)?;
+        let part = handle.wait(deadline.left(), |it| it.kind.is_answered())?;
+        let (is_known, problem) = (part.kind.is_known, part.kind.problem.clone());
+        drop(part);
+        if is_known {
+            return Ok(Self(handle));
+        }
+        handle.client = client.within(Duration::ZERO); // Its `drop` must not wait once more.
+        let silence = unavailable("no keys have arrived; check that the daemon runs");
+        Err(problem.map_or(silence, Error::Refused))
+    }
+}
