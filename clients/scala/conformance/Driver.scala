@@ -12,7 +12,7 @@ import scala.jdk.CollectionConverters._
 
 /** Obeys the lines of the conformance suite. */
 object Driver {
-  private val parts = mutable.Map.empty[String, Part]
+  private val parts = mutable.Map.empty[String, Resource]
   private var client: Client = _
   private var group: Group = _
 
@@ -61,7 +61,7 @@ object Driver {
     }
 
   private def obey(line: Json): Any = {
-    def keep(part: Future[Part]): Unit = parts(line.text("part")) = result(part)
+    def keep(part: Future[Resource]): Unit = parts(line.text("part")) = result(part)
     line.text("do") match {
       case "connect" => client = connect(line)
       case "disconnect" => Option(client).map(_.close())
@@ -76,6 +76,7 @@ object Driver {
       case "subscribe" => keep(client.subscribe(filter(line)))
       case "register" => keep(client.register(service(line)))
       case "lookup" => keep(client.lookup(line.text("name"), line.texts("tags"): _*))
+      case "follow" => keep(client.follow(line.text("prefix")))
       case "serve" => keep(client.serve(line.text("name"))(echo))
       case verb =>
         line.optional("part").fold(request(verb, line))(name => onPart(verb, parts(name), line))
@@ -103,6 +104,9 @@ object Driver {
           result(client.lookup(line.text("name"))).pick().nonEmpty
         )
       case "entries" => result(client.entries(line.text("prefix"))).size
+      case "list" => client.entries(line.text("prefix"))
+      case "set_size" =>
+        result(client.changeSet(key, line.texts("add").toSet).mapTo[Entry.Elements]).count
       case "ask" =>
         val asked = client.ask(
           line.text("name"),
@@ -116,7 +120,7 @@ object Driver {
     }
   }
 
-  private def onPart(verb: String, part: Part, line: Json): Any = (verb, part) match {
+  private def onPart(verb: String, part: Resource, line: Json): Any = (verb, part) match {
     case ("close", _) => part.close()
     case ("next", it: Subscription) => it.next()
     case ("tally", it: Subscription) => tally(it, line)
@@ -131,6 +135,10 @@ object Driver {
         "readers" -> drained.readers.map(r => s"${r.host} ${r.kind} ${r.count} ${r.state}").sorted,
         "behind" -> drained.behind.map(_.host).distinct.sorted
       )
+    case ("text", it: FollowedKeys) => it.text(line.text("key"), "none")
+    case ("copy", it: FollowedKeys) => it.entries
+    case ("changes", it: FollowedKeys) => it.changes()
+    case ("is_stale", it: FollowedKeys) => it.isStale
     case ("wait", it: Lookup) => it.waitFor(line.int("count").get)
     case ("instances", it: Lookup) => it.instances.map(describe).sorted
     case ("random", it: Lookup) => Seq.fill(500)(describe(it.random())).distinct.sorted

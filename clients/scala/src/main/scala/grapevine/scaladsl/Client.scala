@@ -124,6 +124,10 @@ final class Client(java: grapevine.Client) extends Resource {
   def entries(prefix: String = ""): Future[Seq[Entry]] =
     timed(java => FromJava.seq(java.entries(prefix)).map(FromJava.entry))
 
+  /** Waits for the present keys that begin with the prefix, and keeps a copy of them current. */
+  def follow(prefix: String): Future[FollowedKeys] =
+    timed(java => new FollowedKeys(java.follow(prefix), threads))
+
   /** Asks all members, or those that match conditions such as "dc=fra". */
   def ask(
       name: String,

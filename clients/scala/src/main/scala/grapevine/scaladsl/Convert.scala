@@ -77,9 +77,12 @@ private object FromJava {
     case it: grapevine.Item.MemberChange => Item.MemberChange(it.kind, member(it.member))
     case it: grapevine.Item.RecordChange =>
       Item.RecordChange(it.member, map(it.changes).view.mapValues(Option(_)).toMap)
-    case it: grapevine.Item.KeyChange => Item.KeyChange(it.key, Option(it.entry).map(entry))
+    case it: grapevine.Item.KeyChange => keyChange(it)
     case it: grapevine.Item.ServiceChange => Item.ServiceChange(it.kind, instance(it.instance))
   }
+
+  def keyChange(from: grapevine.Item.KeyChange): Item.KeyChange =
+    Item.KeyChange(from.key, Option(from.entry).map(entry))
 
   def member(from: grapevine.Member): Member =
     Member(from.id, from.name, from.status, seq(from.addresses), map(from.labels), from.isSelf)
@@ -103,7 +106,10 @@ private object FromJava {
 
   def entry(from: grapevine.Entry): Entry = from.`type` match {
     case "counter" => Entry.Counter(from.key, from.version, from.count)
-    case "set" => Entry.Elements(from.key, from.version, seq(from.elements).toSet)
+    case "set" =>
+      val set = Entry.Elements(from.key, from.version, seq(from.elements).toSet)
+      set.unlisted = from.count - set.elements.size
+      set
     case _ => Entry.Value(from.key, from.version, bytes(from.value))
   }
 

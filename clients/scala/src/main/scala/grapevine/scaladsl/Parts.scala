@@ -66,6 +66,28 @@ final class Registration private[scaladsl] (java: grapevine.Registration, thread
   def drainFor(time: FiniteDuration): Future[Unit] = threads.waiting(java.drain(time.toJava))
 }
 
+/** A copy of the keys below a prefix. Reads use whole keys, and do not wait. */
+final class FollowedKeys private[scaladsl] (java: grapevine.FollowedKeys, threads: Threads)
+    extends Resource {
+  // It is no Part, so that matches on that sealed class stay exhaustive.
+  def close(): Future[Unit] = threads.waiting(java.close())
+
+  def get(key: String): Option[Entry] = java.get(key).toScala.map(FromJava.entry)
+
+  /** The value as UTF-8, or the default if the key has none. */
+  def text(key: String, default: String = ""): String = java.text(key, default)
+
+  /** Sorted by key. */
+  def entries: Seq[Entry] = FromJava.seq(java.entries()).map(FromJava.entry)
+
+  /** True while the daemon does not keep the copy current. */
+  def isStale: Boolean = java.isStale()
+
+  /** The keys that differ from the last call; at first all do. Empty at the timeout or the end. */
+  def changes(timeout: Duration = Duration.Inf): Future[Seq[Item.KeyChange]] =
+    threads.waiting(FromJava.seq(java.changes(ToJava.duration(timeout))).map(FromJava.keyChange))
+}
+
 /** A copy of the chosen instances of a service. */
 final class Lookup private[scaladsl] (
     java: grapevine.Lookup,

@@ -155,7 +155,13 @@ object Entry {
       extends Entry
       with Payload
   final case class Counter(key: String, version: String, count: Long) extends Entry
-  final case class Elements(key: String, version: String, elements: Set[String]) extends Entry
+  final case class Elements(key: String, version: String, elements: Set[String]) extends Entry {
+    // It is no parameter, so that patterns with three fields still compile.
+    private[scaladsl] var unlisted = 0L
+
+    /** Of all elements. Writes and subscriptions list only 1,024 of them. */
+    def count: Long = elements.size + unlisted
+  }
 }
 
 /** A question of the member with this name. */
