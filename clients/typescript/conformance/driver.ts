@@ -39,6 +39,7 @@ const keep = (l: Line, part: { close(): Promise<void> }) => void parts.set(l.par
 const subscription = (l: Line) => parts.get(l.part) as gv.Subscription;
 const registration = (l: Line) => parts.get(l.part) as gv.Registration;
 const lookup = (l: Line) => parts.get(l.part) as gv.Lookup;
+const followed = (l: Line) => parts.get(l.part) as gv.FollowedKeys;
 const payload = (l: Line) => Buffer.from(l.payload.repeat(l.repeat ?? 1), "latin1");
 const letters = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
 const instance = (one?: gv.Instance) => (one ? `${one.id}@${one.host}:${one.port}` : "none");
@@ -144,6 +145,12 @@ const commands: Record<string, (l: Line) => unknown> = {
   change_set: (l) => client.changeSet(l.key, l.add, l.remove).then(entry),
   delete: (l) => client.delete(l.key),
   entries: async (l) => (await client.entries(l.prefix)).length,
+  list: async (l) => (await client.entries(l.prefix)).map(entry),
+  set_size: async (l) => (await client.changeSet(l.key, l.add)).element_count,
+  follow: async (l) => keep(l, await client.follow(l.prefix)),
+  text: (l) => followed(l).text(l.key, "none"),
+  copy: (l) => followed(l).entries.map(entry),
+  changes: async (l) => (await followed(l).changes()).map(describe),
   async ask(l) {
     const result = await client.ask(l.name, payload(l), {
       where: l.where,

@@ -1,6 +1,7 @@
 import { Closable, signalOfClose } from "./closable.js";
 import { Refused } from "./errors.js";
 import { Http } from "./http.js";
+import { FollowedKeys } from "./keys.js";
 import { Lookup } from "./lookup.js";
 import { Handler } from "./queries.js";
 import { Registration } from "./services.js";
@@ -19,6 +20,7 @@ import type {
   QueryResult,
   Service,
 } from "./values.js";
+import type { Limits } from "./waiting.js";
 import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 
@@ -119,7 +121,15 @@ export class Client extends Closable {
 
   /** A key of the shared map. */
   get(key: string, options?: AbortableOrIndex): Promise<Entry | undefined> {
-    return this.#get<WireEntry>(`state/${escape(key)}`, options).then(readEntry, allowMissingKey);
+    const limits = this.#http.limits(options?.signal);
+    return this.#get<WireEntry>(`state/${escape(key)}`, options)
+      .then((first) => this.#whole(first, limits))
+      .catch(allowMissingKey);
+  }
+
+  /** Waits for the present keys that begin with `prefix`, and keeps a copy of them current. */
+  follow(prefix: string, options?: Abortable): Promise<FollowedKeys> {
+    return new FollowedKeys(this.#session, prefix).open(options?.signal);
   }
 
   /** With `ttlMs` the value expires. */
@@ -153,7 +163,10 @@ export class Client extends Closable {
     while (page.next !== null) {
       const query = `limit=1000&prefix=${escape(prefix)}&after=${escape(page.next)}`;
       page = await this.#http.request("GET", `state?${query}`, undefined, limits);
-      found.push(...page.entries.map(readEntry));
+      for (const first of page.entries) {
+        const entry = await this.#whole(first, limits).catch(allowMissingKey);
+        if (entry) found.push(entry);
+      }
     }
     return found;
   }
@@ -182,6 +195,18 @@ export class Client extends Closable {
     options?: Abortable,
   ): Promise<Handler> {
     return this.#session.add(new Handler(this.#session, name, answer), options?.signal);
+  }
+
+  /** Reads the further pages of a set, which can be deleted or replaced meanwhile. */
+  async #whole(page: WireEntry, limits: Limits): Promise<Entry> {
+    if ((page.element_count ?? 0) <= (page.elements?.length ?? 0)) return readEntry(page);
+    const elements: string[] = [];
+    while (page.elements?.length) {
+      elements.push(...page.elements);
+      const path = `state/${escape(page.key)}?elements_after=${escape(elements.at(-1) ?? "")}`;
+      page = await this.#http.request("GET", path, undefined, limits);
+    }
+    return readEntry(page.elements ? { ...page, elements, element_count: elements.length } : page);
   }
 
   #get<T>(path: string, options?: Abortable): Promise<T> {

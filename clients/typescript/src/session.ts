@@ -232,7 +232,9 @@ export class Session {
       part.accepted?.(answer);
     } catch (error) {
       const isFinal =
-        error instanceof Refused && error.status < 500 && ![401, 404, 429].includes(error.status);
+        error instanceof Refused &&
+        error.status < 500 &&
+        (![401, 404, 429].includes(error.status) || error.field === "path");
       if (!isFinal) return this.#drop(error);
       this.#parts.delete(part.name);
       part.end(error);

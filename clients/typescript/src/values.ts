@@ -162,6 +162,8 @@ export interface Entry {
   text?: string;
   count?: number;
   elements?: string[];
+  /** Writes and subscriptions list only 1,024 of the elements. */
+  element_count?: number;
 }
 
 export interface Event extends Payload {

@@ -24,6 +24,8 @@ export type WireItem = { subscription?: string; cursor?: string } & (
   | { type: "state_reload" | "ended"; reason: string }
   | { type: "session"; id: string; heartbeat_ms?: number }
   | { type: "instances"; is_whole: boolean; changed: WireInstance[]; removed: string[] }
+  | { type: "keys"; is_whole: boolean; changed: WireEntry[]; removed: string[] }
+  | { type: "stale"; problem: { status: number; detail: string; cure?: string; field?: string } }
   | { type: "query"; query: WireQuery }
   | { type: "position" | "paused" | "drain" | "removed" }
 );
