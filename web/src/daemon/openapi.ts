@@ -354,6 +354,7 @@ export interface components {
             channel?: number;
             first: number;
             last: number;
+            is_by_restart?: boolean;
         };
         MemberItem: {
             type: "member";
@@ -462,6 +463,8 @@ export interface components {
             cursor: string;
             subscription?: string;
             reason: "unknown_position" | "overrun";
+            cause?: string;
+            is_covered?: boolean;
             missed: number | null;
         };
         EndedItem: {
@@ -899,6 +902,7 @@ export interface components {
             type: "position" | "paused";
             subscription: string;
             cursor: string;
+            is_doubtful?: boolean;
         };
         InstancesItem: {
             type: "instances";
@@ -907,13 +911,29 @@ export interface components {
             changed: components["schemas"]["ServiceInstance"][];
             removed: string[];
         };
-        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["InstancesItem"];
+        KeysItem: {
+            type: "keys";
+            subscription: string;
+            is_whole: boolean;
+            removed: string[];
+            changed: components["schemas"]["StateEntry"][];
+        };
+        StaleItem: {
+            type: "stale";
+            subscription: string;
+            problem: components["schemas"]["Problem"];
+        };
+        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"];
         SubscriptionStart: {
             cursor: string;
+            names_all_streams?: boolean;
         };
         LookupBody: {
             name: string;
             tags?: string[];
+        };
+        FollowBody: {
+            prefix: string;
         };
         RegistrationBody: {
             id?: string;
@@ -1447,9 +1467,12 @@ export type QueryCall = components['schemas']['QueryCall'];
 export type SessionNotice = components['schemas']['SessionNotice'];
 export type PositionItem = components['schemas']['PositionItem'];
 export type InstancesItem = components['schemas']['InstancesItem'];
+export type KeysItem = components['schemas']['KeysItem'];
+export type StaleItem = components['schemas']['StaleItem'];
 export type SessionItem = components['schemas']['SessionItem'];
 export type SubscriptionStart = components['schemas']['SubscriptionStart'];
 export type LookupBody = components['schemas']['LookupBody'];
+export type FollowBody = components['schemas']['FollowBody'];
 export type RegistrationBody = components['schemas']['RegistrationBody'];
 export type HandlerBody = components['schemas']['HandlerBody'];
 export type SqlBody = components['schemas']['SqlBody'];
