@@ -334,7 +334,8 @@ std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
 
 std::unique_ptr<Job> LocalSystem::subscribe(const boost::json::value& wanted) {
     return std::make_unique<ThreadJob>(on_news_, [this, wanted](ThreadJob& job) -> JobResult {
-        Remote remote(GV_TRY(as_outcome(connection())), console_);
+        const Connection named = GV_TRY(as_outcome(connection()));
+        Remote remote(named, console_);
         EventLines lines;
         JobResult end = refuse(Refusal::Code::invalid, "the daemon ended the connection",
                                "see whether it runs");
