@@ -151,6 +151,13 @@ Attempt<void> Remote::find_daemon() {
     local_ = find_local_daemon(
         console_, url.starts_with(kSocketScheme) ? options_.socket.string() : token_file);
     if (url.empty()) GV_TRY_VOID(use_url(local_.url));
+    // The user may have been working with a demo that has ended.
+    if (url.empty())
+        options_.cure_when_absent =
+            runtime::HttpClientOptions().cure_when_absent + ", or try: grapevine demo";
+    if (!url.empty() && connection_.url.empty())
+        options_.cure_when_absent =
+            runtime::HttpClientOptions().cure_when_absent + ", or unset GRAPEVINE_URL";
     // A daemon that was started by hand would take the port of the installed one.
     if (url.empty() && ::access(kEnabledUnit, F_OK) == 0)
         options_.cure_when_absent =
