@@ -87,13 +87,21 @@ private:
         return is_wanted && !spec_.is_serf ? Work::missed : Work::nothing;
     }
 
-    /// A host that has just gone may be restarting with a run that it could not report, and one
-    /// that has returned needs a moment to read what was done. So the others wait for it.
+    /// A host that has just gone may be restarting with a run that it could not report, so the
+    /// others wait for it. One that has returned needs as long again until its view has settled.
     void watch_line() {
-        if (!spec_.is_on_one_host || !context_.may_begin) return;
+        if (!spec_.is_on_one_host) return;
+        if (!context_.may_begin) return ahead_.reset();
         const int ahead = hosts_ahead();
-        if (ahead_ && ahead != *ahead_) line_changed_at_ = context_.moment.now;
+        const Instant now = context_.moment.now;
+        if (ahead != ahead_.value_or(0))
+            line_changed_at_ = ahead_ && ahead > *ahead_ ? now + kNextHostDelay : now;
         ahead_ = ahead;
+    }
+
+    /// The daemon may have stopped before it took the report of our last run.
+    void note_view() override {
+        if (spec_.is_on_one_host && !progress_.table().get_object().empty()) share_progress();
     }
 
     bool is_our_turn() {

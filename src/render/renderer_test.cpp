@@ -467,6 +467,21 @@ TEST_F(Handling, a_late_write_of_older_progress_repeats_no_job) {
     EXPECT_EQ(string_at(keys.at("render/handlers/h/done"), "value"), R"({"q-0-0":9,"p-0-0":3})");
 }
 
+TEST_F(Handling, a_run_that_was_not_reported_is_reported_after_the_restart) {
+    handler().is_on_one_host = true;
+    handler().topics = {">"};
+    start();
+    host.failing_path = "/state";
+    publish();
+    run(1s);
+    ASSERT_FALSE(keys.contains("render/handlers/h/done"));
+    host.start_daemon();
+    host.start_renderer();
+    run(1min);
+    EXPECT_EQ(host.runs.size(), 1U);
+    EXPECT_EQ(string_at(keys.at("render/handlers/h/done"), "value"), R"({"p-0-0":1})");
+}
+
 TEST_F(Handling, queries_wait_within_a_limit) {
     handler().query = "q";
     start();
