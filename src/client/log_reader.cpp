@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/mutant.hpp"
+#include "client/stream_break.hpp"
 
 namespace grapevine::client {
 
@@ -149,7 +150,11 @@ void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {
 
 void LogReader::take_gap(WallTime seen_at, Gap gap) {
     const bool is_noticed = gap.existed_at < noticed_until_;
+    const Position position = gap.is_by_restart ? Position::due : Position::doubtful;
     if (gap.kind == Gap::Kind::broken) {
+        const control::EventId known = break_of(gap.publisher, gap.epoch);
+        if (has_sequences() && cursor_.pass(known) > 0) return;
+        withhold(known, position);
         if (!is_noticed) emit(Missed{Missed::Cause::publisher_restart});
         return;
     }
@@ -159,7 +164,6 @@ void LogReader::take_gap(WallTime seen_at, Gap gap) {
     if (gap.existed_at < began_at_) return withhold(last, Position::due);
     if (before > 0) gap.first = before + 1;
     if (before > 0 || gap.kind == Gap::Kind::lost) return emit_gap(seen_at, gap);
-    const Position position = gap.is_by_restart ? Position::due : Position::doubtful;
     if (is_noticed) return withhold(last, position);
     if (gap.kind == Gap::Kind::ended) {
         position_ = std::max(position_, position);

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "client/limits.hpp"
+#include "client/stream_break.hpp"
 
 namespace grapevine::client {
 namespace {
@@ -70,6 +71,8 @@ std::vector<control::Log::StreamTail> StreamTails::list() const {
     std::vector<control::Log::StreamTail> all;
     for (const auto& [stream, tail] : tails_) {
         const auto& [epoch, publisher, channel] = stream;
+        if (tail.is_broken)
+            all.push_back({break_of(publisher, epoch), tail.offset, 0, tail.seen_at});
         if (channel == 0 && tail.last > 0)
             all.push_back({{publisher, epoch, tail.last}, tail.offset, tail.dropped, tail.seen_at});
     }

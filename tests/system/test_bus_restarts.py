@@ -93,14 +93,15 @@ class Restarts(unittest.TestCase):
         self.assertEqual(reasons(*workers, *watchers), {"events"})
 
     def test_a_handler_runs_for_a_job_that_no_daemon_has_any_more(self):
-        one, two = self.group(2)
-        render = self.handler(two)
-        two.stop()
-        one.publish("job", "lost")
-        one.stop()
-        one.start()
-        two.start()
-        render.wait(lambda: reasons(render) == {"missed"})
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            one, two = self.group(2)
+            render = self.handler(two)
+            two.stop(number)
+            one.publish("job", "lost")
+            one.stop(number)
+            one.start()
+            two.start()
+            render.wait(lambda: reasons(render) == {"missed"})
 
     def test_now_leaves_out_what_a_started_daemon_fetches_later(self):
         one, two = self.group(2)

@@ -13,7 +13,8 @@ void StreamMarks::take_ends(Instant now, MemberId publisher, const std::vector<S
         newest = end.epoch;
         const wire::StreamId stream{publisher, end.epoch};
         if (!end.last || ends_.size() >= kStreamsMax) {
-            outbox_.push_back(StreamMark{StreamMark::Kind::broken, stream, 0, end.existed_at});
+            outbox_.push_back(
+                StreamMark{StreamMark::Kind::broken, stream, 0, end.existed_at, is_before_start});
         } else if (!GV_MUTANT(forget_known_end)) {
             ends_[stream] = {*end.last, end.existed_at, now, is_before_start};
         }

@@ -62,7 +62,7 @@ struct Subscriber final : LogReader::Sink {
     void take(const client::Missed& missed, std::string_view cursor) override {
         kept.merge(cursor);
         const bool is_crash = missed.cause == client::Missed::Cause::publisher_restart;
-        (is_crash ? crash_told_at : missed.is_covered ? covered_at : missed_at) = world.now();
+        if (!missed.is_covered) (is_crash ? crash_told_at : missed_at) = world.now();
     }
     void account(const EventId& id) {
         if (std::exchange(last[stream_of(id)], id.sequence) >= id.sequence) disorder = id;
@@ -82,7 +82,6 @@ struct Subscriber final : LogReader::Sink {
     Moment gap_at{};
     Moment missed_at{};
     Moment crash_told_at{};
-    Moment covered_at{};
 };
 
 class Days {
@@ -268,9 +267,7 @@ private:
             if (at < one.began - 1s && one.events.contains(id))
                 return "gets the old " + format_event_id(id);
             if (at <= one.began || one.accounted.contains(id) || one.missed_at >= at) continue;
-            if (broken_.contains(stream_of(id)) &&
-                std::max(one.crash_told_at, one.covered_at) >= at)
-                continue;
+            if (broken_.contains(stream_of(id)) && one.crash_told_at >= at) continue;
             return fmt::format("loses {} of {} s without a notice", format_event_id(id),
                                seconds(at.time_since_epoch()));
         }
