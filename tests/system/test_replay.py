@@ -59,8 +59,13 @@ def agreed_state(daemons):
     return wait_until(look, PATIENCE, "all have the same members and records")[0]
 
 
+def is_crash(item):
+    return item.get("cause") == "publisher_restart"
+
+
 def delivered(follower):
-    return [item for item in list(follower.items) if item.get("topic") != "marker"]
+    return [item for item in list(follower.items)
+            if item.get("topic") != "marker" and not is_crash(item)]
 
 
 def catch_up(daemons, followers):
@@ -170,6 +175,8 @@ def replay_in_all_ways(tap, daemons, followers, captured, strangers):
         replay(captured, same, as_sender)
         replay(captured, others, as_stranger)
         unchanged(f"after a restart of a receiver ({way})")
+        crashes = [sum(map(is_crash, followers[name].items)) for name in ("d1", "d3")]
+        check(crashes == [int(way == "kill")] * 2, "only the crash gives one notice", crashes)
     daemons["d1"].publish("afterwards", "still here")
     wait_until(lambda: all("still here" in f.payloads() for f in followers.values()), PATIENCE,
                "an event published after all this arrives everywhere")
