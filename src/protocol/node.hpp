@@ -132,7 +132,10 @@ public:
                        const std::vector<std::string>& damaged_ids);
     void restore_cell(const Bytes& cell);
     /// The last `PersistStreams` of an earlier start, before any input.
-    void restore_streams(Instant now, std::string_view text) { own_streams_.restore(now, text); }
+    void restore_streams(Instant now, std::string_view text, std::size_t cached_peers) {
+        own_streams_.restore(now, text);
+        if (!own_streams_.is_empty() && cached_peers > 0) events_.await_own_past(now);
+    }
 
     /// The layer below has authenticated `from`; `packet` has passed the decoder.
     void receive(Instant now, MemberId from, const wire::Packet& packet);

@@ -113,6 +113,15 @@ class Restarts(unittest.TestCase):
         one.publish("job", "new")
         self.assertEqual(self.story(follower, "new"), ["new"])
 
+    def test_the_events_of_a_restarted_host_keep_their_order_on_that_host(self):
+        one, two = self.group(2)
+        one.publish("job", "before")
+        one.stop()
+        one.start()
+        one.publish("job", "after")
+        follower = Follower(one, "topic=job&from=oldest")
+        self.assertEqual(self.story(follower, "after"), ["before", "after"])
+
     def test_a_clean_stop_hands_large_events_over_and_a_crash_gives_one_notice(self):
         one, two = self.group(2)
         follower = Follower(two, "topic=job")

@@ -226,6 +226,10 @@ public:
 
     /// What `publisher` has announced. It may be ourselves, and may repeat earlier ends.
     void take_ends(Instant now, MemberId publisher, std::vector<StreamEnd> ends);
+    /// For a member that has published before its restart, and expects peers. Our own events are
+    /// delivered here at once, so `publish_at` waits until the earlier ones have come back, but for
+    /// at most `causal_patience`.
+    void await_own_past(Instant now) { own_past_until_ = now + config_.causal_patience; }
     void forget_ends(MemberId publisher) { marks_.forget(publisher); }
     /// Before a stop: asks a few members whether they have our last event. The driver repeats this
     /// until `is_handed_over`, or until it will wait no longer.
@@ -361,6 +365,7 @@ private:
     /// We will not get the events up to `last`.
     void mark_start(Instant now, wire::StreamId stream, std::uint64_t last,
                     Instant next_existed_at = kNever);
+    [[nodiscard]] bool has_own_past() const;
     [[nodiscard]] std::optional<EventKey> unfinished_before(wire::StreamId stream) const;
 
     // events_repair.cpp: requests and answers
@@ -419,6 +424,7 @@ private:
     StreamMarks marks_;
     /// From the first `hand_over` on: the members that may lack our last event.
     std::optional<std::vector<MemberId>> unconfirmed_;
+    Instant own_past_until_ = Instant::min();
     Instant expire_at_{};  ///< No deadline: the next `advance` after it is soon enough.
     std::set<std::pair<Instant, wire::StreamId>> timers_;
     Retention retention_;

@@ -61,8 +61,17 @@ void Events::mark_start(Instant now, wire::StreamId stream, std::uint64_t last,
                    .is_before_start = is_live});
 }
 
+bool Events::has_own_past() const {
+    const auto first = flows_.lower_bound({self_, Epoch()});
+    const auto own = flows_.find(own_);
+    return first != own && std::none_of(first, own, [](const auto& earlier) {
+               return earlier.second.stream.is_behind();
+           });
+}
+
 std::optional<EventKey> Events::unfinished_before(wire::StreamId stream) const {
-    // An event of ours is in the log when its publisher gets the answer, so it does not wait.
+    // An event of ours is in the log when its publisher gets the answer, so it does not wait
+    // here. See `await_own_past`.
     if (stream.channel != 0 || stream == own_) return std::nullopt;
     for (auto flow = flows_.lower_bound({stream.publisher, Epoch()});
          flow != flows_.end() && flow->first < stream; ++flow) {
