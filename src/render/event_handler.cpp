@@ -88,14 +88,14 @@ private:
     }
 
     /// A host that has just gone may be restarting with a run that it could not report, so the
-    /// others wait for it. One that has returned needs as long again until its view has settled.
+    /// others wait for it. One that has returned needs as long until its view has settled.
     void watch_line() {
         if (!spec_.is_on_one_host) return;
         if (!context_.may_begin) return ahead_.reset();
         const int ahead = hosts_ahead();
         const Instant now = context_.moment.now;
         if (ahead != ahead_.value_or(0))
-            line_changed_at_ = ahead_ && ahead > *ahead_ ? now + kNextHostDelay : now;
+            line_settled_at_ = ahead_ ? now + kNextHostDelay : now;
         ahead_ = ahead;
     }
 
@@ -106,9 +106,9 @@ private:
 
     bool is_our_turn() {
         const Instant since = waiting_.front().since;
-        // A host that flaps must not stop the work.
-        const Instant changed_at = std::min(line_changed_at_, since + 2 * kNextHostDelay);
-        return is_ours(since) && context_.moment.has_come(changed_at + kNextHostDelay);
+        // The turns count from the end of that wait, or two hosts would begin together. A host that
+        // flaps must not stop the work.
+        return is_ours(std::clamp(line_settled_at_, since, since + 3 * kNextHostDelay));
     }
 
     /// Each host writes a key of its own, so that a late write cannot undo that of another host.
@@ -204,7 +204,7 @@ private:
     unsigned failures_ = 0;
     Instant retry_at_{};  ///< Not from `pace_`: new events must not shorten this wait.
     std::optional<int> ahead_;
-    Instant line_changed_at_ = Instant::min();
+    Instant line_settled_at_ = Instant::min();
 };
 
 }  // namespace

@@ -391,6 +391,25 @@ TEST_F(Handling, one_host_handles_an_event_and_another_if_that_fails) {
     EXPECT_FALSE(owner.has_condition("handler_failing"));
 }
 
+TEST_F(Handling, the_hosts_keep_their_distance_when_the_first_one_has_gone) {
+    handler().is_on_one_host = true;
+    handler().topics = {">"};
+    add_host("b");
+    add_host("c");
+    start();
+    publish();
+    run(1min);
+    who_ran().renderer.reset();
+    set_member(who_ran().name, "left");
+    // Otherwise they would see each other's runs without any delay.
+    for (Host& each : hosts) each.failing_path = "/state";
+    publish();
+    run(9s);
+    EXPECT_EQ(all_runs(), 1U);
+    run(10s);
+    EXPECT_EQ(all_runs(), 2U);
+}
+
 TEST_F(Handling, events_come_in_batches_and_once) {
     handler().topics = {">"};
     start();
