@@ -41,6 +41,7 @@
 #include "runtime/net/host_names.hpp"
 #include "runtime/process/process.hpp"
 #include "runtime/process/service_manager.hpp"
+#include "runtime/process/socket_store.hpp"
 #include "runtime/time_leap.hpp"
 #include "runtime/turn_meter.hpp"
 
@@ -147,13 +148,14 @@ private:
 class Agent {
 public:
     Agent(const Config& config, runtime::Store store, runtime::ServiceManager& manager,
-          StartPatience& patience)
+          runtime::SocketStore& sockets, StartPatience& patience)
         : config_(config),
           store_(std::move(store)),
           workers_(config.workers, loop_.clock()),
           host_(loop_, workers_, store_, resolver_, config),
           manager_(manager),
-          patience_(patience) {}
+          patience_(patience),
+          dns_(loop_, host_, store_, sockets, config_.dns) {}
 
     /// Returns the exit code, or why the API could not be opened.
     Outcome<int> run() {
@@ -354,6 +356,7 @@ private:
 
     void on_started(const std::vector<Refusal>& refusals) {
         if (is_stopping_) return;  // It was asked to end while it started.
+        dns_.on_started();
         // One overlay that cannot start must not take the others down: it is a condition, and the
         // host tries it again. If none can start, the user who started us gets the reason.
         if (!refusals.empty() && host_.bound().empty()) {
@@ -531,7 +534,7 @@ private:
     std::optional<runtime::Timer> start_timer_;
     std::optional<runtime::Timer> run_file_timer_;
     std::unique_ptr<ConsulListener> consul_;
-    DnsSwitch dns_{loop_, host_, store_, config_.dns};
+    DnsSwitch dns_;
     std::unique_ptr<XdsListener> xds_;
     std::optional<runtime::Timer> ready_timer_;
     std::optional<runtime::Timer> stop_timer_;
@@ -574,12 +577,16 @@ int run_agent(const Config& config) {
         return 1;
     }
     auto manager = runtime::ServiceManager::from_environment();
+    runtime::SocketStore sockets(manager);
     StartPatience patience(config, manager);
     for (;;) {
         auto store = open_store(config.state_folder);
-        const Outcome<int> ended = store ? Agent(config, std::move(*store), manager, patience).run()
-                                         : std::unexpected(store.error());
+        const Outcome<int> ended =
+            store ? Agent(config, std::move(*store), manager, sockets, patience).run()
+                  : std::unexpected(store.error());
         if (ended) return *ended;
+        // Questions should fail at once while we wait, and a kept socket may be the obstacle.
+        sockets.keep_only({});
         handle_early_signals();
         if (!patience.waits_for(ended.error())) return fail(ended.error());
         std::this_thread::sleep_for(StartPatience::kPause);

@@ -3,27 +3,43 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "control/services_lookup.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
+#include "service/settling.hpp"
 
 namespace grapevine::daemon {
+namespace {
+
+/// From the opening of the listener. The overlays get as long to open as their lists to settle.
+constexpr Duration kDnsWithholdMax = 2 * service::Settling::kWaitMax;
+/// Short beside a restart. Nothing special in this value.
+constexpr Duration kDnsWithheldRetry = std::chrono::milliseconds(20);
+
+}  // namespace
 
 DnsListener::DnsListener(runtime::Loop& loop, Host& host, const std::string& overlay,
                          const dns::Responder::Options& options)
     : loop_(loop),
       responder_(
           options,
-          [&host,
+          [this, &host,
            overlay](const std::string& named) -> Outcome<std::shared_ptr<control::Services>> {
-              if (!named.empty()) return host.services(named);
-              return host.services(GV_TRY(host.served_overlay("dns", overlay)));
+              std::string name = named;
+              if (name.empty()) name = GV_TRY(host.served_overlay("dns", overlay));
+              auto services = GV_TRY(host.services(name));
+              const control::ServiceLookup& lookup = services->lookup();
+              if (!lookup.is_settled() && !lookup.obstacle()) has_met_settling_ = true;
+              return services;
           },
-          runtime::os_random_seed()) {
+          runtime::os_random_seed()),
+      withhold_until_(loop.now() + kDnsWithholdMax) {
     for (const dns::Name& domain : options.domains) domains_.push_back(dns::to_text(domain));
 }
 
 Outcome<std::unique_ptr<DnsListener>> DnsListener::open(runtime::Loop& loop, Host& host,
-                                                        const DnsConfig& config) {
+                                                        const DnsConfig& config,
+                                                        runtime::SocketStore& inherited) {
     dns::Responder::Options options;
     for (const std::string& domain : {config.domain, config.second_domain}) {
         if (!domain.empty()) options.domains.push_back(*dns::parse_name(domain));
@@ -48,25 +64,18 @@ Outcome<std::unique_ptr<DnsListener>> DnsListener::open(runtime::Loop& loop, Hos
                            fmt::join(names, ", "));
     };
     std::unique_ptr<DnsListener> listener(new DnsListener(loop, host, config.overlay, options));
-    for (const Endpoint& address : options.own_addresses) GV_TRY_VOID(listener->listen(address));
+    for (const Endpoint& address : options.own_addresses)
+        GV_TRY_VOID(listener->listen(address, inherited));
     return listener;
 }
 
-Outcome<void> DnsListener::listen(const Endpoint& address) {
+Outcome<void> DnsListener::listen(const Endpoint& address, runtime::SocketStore& inherited) {
     using runtime::DnsServer;
     DnsServer::Options options;
     options.bind = address;
     options.patience = dns::HostAddresses::kPatience;
-    options.answer = [this](ByteView question, const Endpoint& from, DnsServer::Way way,
-                            DnsServer::Wait wait) {
-        using Way = dns::Responder::Way;
-        using Wait = dns::Responder::Wait;
-        auto answer = responder_.answer(
-            loop_.now(), question, from, way == DnsServer::Way::udp ? Way::udp : Way::tcp,
-            wait == DnsServer::Wait::possible ? Wait::possible : Wait::impossible);
-        start_lookups();
-        return answer;
-    };
+    options.inherited = &inherited;
+    options.answer = std::bind_front(&DnsListener::answer, this);
     options.may_connect = [this](const Endpoint& from) { return responder_.may_ask(from); };
     auto server = DnsServer::listen(loop_, std::move(options));
     if (!server) {
@@ -77,6 +86,33 @@ Outcome<void> DnsListener::listen(const Endpoint& address) {
                        to_string(server->bound()));
     servers_.push_back(*std::move(server));
     return {};
+}
+
+std::optional<Bytes> DnsListener::answer(ByteView question, const Endpoint& from,
+                                         runtime::DnsServer::Way way,
+                                         runtime::DnsServer::Wait wait) {
+    using Way = dns::Responder::Way;
+    using Wait = dns::Responder::Wait;
+    const Instant now = loop_.now();
+    const bool may_wait = wait == runtime::DnsServer::Wait::possible;
+    const std::uint64_t failed_before = responder_.counters().failed;
+    has_met_settling_ = false;
+    auto made = responder_.answer(now, question, from,
+                                  way == runtime::DnsServer::Way::udp ? Way::udp : Way::tcp,
+                                  may_wait ? Wait::possible : Wait::impossible);
+    start_lookups();
+    const bool is_early = (!is_started_ || has_met_settling_) && now < withhold_until_;
+    if (!may_wait || !is_early || responder_.counters().failed == failed_before) return made;
+    ++withheld_;
+    if (!retry_timer_.is_armed()) retry_timer_.arm(now + kDnsWithheldRetry);
+    return std::nullopt;
+}
+
+void DnsListener::retry_withheld() {
+    for (runtime::DnsServer& server : servers_) {
+        server.renew_patience();
+        server.ask_again();
+    }
 }
 
 void DnsListener::start_lookups() {
@@ -109,12 +145,18 @@ void DnsListener::on_looked_up(const std::string& name,
     for (runtime::DnsServer& server : servers_) server.ask_again();
 }
 
+void DnsListener::add_descriptors(std::vector<int>& sockets) const {
+    for (const runtime::DnsServer& server : servers_) {
+        for (const int socket : server.descriptors()) sockets.push_back(socket);
+    }
+}
+
 void DnsListener::add_counters(Host::Counters& counters) const {
     const dns::Responder::Counters& own = responder_.counters();
-    counters.emplace_back("dns_questions_total", own.questions);
+    counters.emplace_back("dns_questions_total", own.questions - withheld_);
     counters.emplace_back("dns_malformed_total", own.malformed);
     counters.emplace_back("dns_refused_total", own.refused);
-    counters.emplace_back("dns_failed_total", own.failed);
+    counters.emplace_back("dns_failed_total", own.failed - withheld_);
     counters.emplace_back("dns_truncated_total", own.truncated);
     counters.emplace_back("dns_ambiguous_total", own.ambiguous);
     counters.emplace_back("dns_lookups_failed_total", failed_lookups_);

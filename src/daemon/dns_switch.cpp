@@ -16,13 +16,21 @@ constexpr int kDnsPortLast = 8663;
 }  // namespace
 
 Outcome<void> DnsSwitch::start() {
-    if (!config_.bind.empty()) configured_ = GV_TRY(DnsListener::open(loop_, host_, config_));
+    if (!config_.bind.empty())
+        configured_ = GV_TRY(DnsListener::open(loop_, host_, config_, sockets_));
     for (const storage::Entry& entry : GV_TRY(store_.list(kListenersBucket))) {
         if (entry.key == kDnsRow && Endpoint::parse(as_text(entry.value)))
             stored_ = as_text(entry.value);
     }
     std::ignore = serve_stored();  // `add_conditions` reports a failure.
+    keep_sockets();
     return {};
+}
+
+void DnsSwitch::on_started() {
+    is_started_ = true;
+    if (configured_) configured_->on_started();
+    if (enabled_) enabled_->on_started();
 }
 
 Outcome<void> DnsSwitch::switch_on() {
@@ -34,17 +42,20 @@ Outcome<void> DnsSwitch::switch_on() {
     if (address == stored_) return {};
     auto saved = save(address);
     if (!saved) enabled_.reset();
+    keep_sockets();
     return saved;
 }
 
 Outcome<void> DnsSwitch::switch_off() {
     GV_TRY_VOID(save(""));
     enabled_.reset();
+    keep_sockets();
     return {};
 }
 
 void DnsSwitch::add_conditions(std::vector<control::Condition>& found) {
     const auto served = serve_stored();
+    keep_sockets();
     if (served) return;
     found.emplace_back(
         control::ConditionKind::listener_waiting, control::ConditionPlace{.item = "dns"},
@@ -53,6 +64,7 @@ void DnsSwitch::add_conditions(std::vector<control::Condition>& found) {
 }
 
 void DnsSwitch::stop() {
+    is_stopped_ = true;
     stored_.clear();
     configured_.reset();
     enabled_.reset();
@@ -70,8 +82,17 @@ Outcome<void> DnsSwitch::serve_stored() {
 Outcome<void> DnsSwitch::listen_on(const std::string& address) {
     DnsConfig config = config_;
     config.bind = {address};
-    enabled_ = GV_TRY(DnsListener::open(loop_, host_, config));
+    enabled_ = GV_TRY(DnsListener::open(loop_, host_, config, sockets_));
+    if (is_started_) enabled_->on_started();
     return {};
+}
+
+void DnsSwitch::keep_sockets() {
+    if (is_stopped_) return;
+    std::vector<int> open;
+    if (configured_) configured_->add_descriptors(open);
+    if (enabled_) enabled_->add_descriptors(open);
+    sockets_.keep_only(open);
 }
 
 Outcome<void> DnsSwitch::save(const std::string& address) {

@@ -8,8 +8,9 @@ import threading
 import time
 import unittest
 
-from daemons import end_with_parent, run
+from daemons import end_with_parent, run, taken_port
 from discovery import PATIENCE, Case, dig
+from harness import KEY
 from test_clients import enter_namespace
 
 DOMAINS = ("grapevine.internal", "gv.home.arpa")
@@ -122,6 +123,18 @@ class Resolvers(Case):
         self.one.start(PATIENCE)
         self.becomes(lambda: dig(self.one, "+short", f"web.service.{DOMAINS[0]}"), "192.0.2.7\n")
         self.all_resolve()
+
+
+class Start(Case):
+    def test_a_question_waits_until_the_lists_have_settled(self) -> None:
+        """With a silent seed, that takes longer than a question waits for a host name."""
+        silent, port = taken_port()
+        self.enterContext(silent)
+        one = self.start("one", "--dns-bind", "--key", KEY, "--seed", f"127.0.0.1:{port}")
+        answer = dig(one, "+short", "+tries=1", f"+time={PATIENCE}", f"c0000201.addr.{DOMAINS[0]}")
+        self.assertEqual(answer, "192.0.2.1\n")
+        counted = [one.metrics()[f"grapevine_dns_{name}_total"] for name in ("questions", "failed")]
+        self.assertEqual(counted, [1, 0])
 
 
 if __name__ == "__main__":

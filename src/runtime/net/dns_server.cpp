@@ -4,7 +4,9 @@
 #include <cassert>
 #include <deque>
 #include <list>
+#include <netinet/in.h>
 #include <optional>
+#include <sys/socket.h>
 #include <utility>
 
 #include "base/reader.hpp"
@@ -120,12 +122,17 @@ private:
 
 Outcome<void> DnsServer::State::open() {
     patience.emplace(loop, [this] { ask_again(); });
-    tcp = GV_TRY(TcpListener::listen(
-        loop, options.bind,
-        [this](boost::asio::ip::tcp::socket socket, const Endpoint& from) {
-            if (options.may_connect(from)) accept(make_plain_transport(std::move(socket)), from);
-        },
-        /*may_come_later=*/true));
+    const auto inherit = [this](int type) {
+        return options.inherited ? options.inherited->take(type, options.bind) : FileDescriptor();
+    };
+    const auto on_accepted = [this](boost::asio::ip::tcp::socket socket, const Endpoint& from) {
+        if (options.may_connect(from)) accept(make_plain_transport(std::move(socket)), from);
+    };
+    if (FileDescriptor kept = inherit(SOCK_STREAM); kept.is_open()) {
+        tcp = GV_TRY(TcpListener::adopt(loop, std::move(kept), options.bind, on_accepted));
+    } else {
+        tcp = GV_TRY(TcpListener::listen(loop, options.bind, on_accepted, /*may_come_later=*/true));
+    }
     UdpOptions wanted;
     wanted.may_come_later = true;
     wanted.bind = tcp->bound();
@@ -135,7 +142,16 @@ Outcome<void> DnsServer::State::open() {
         for (const Received& question : batch) take(question.bytes, question.from, nullptr);
         udp->flush();
     };
+    if (FileDescriptor kept = inherit(SOCK_DGRAM); kept.is_open()) {
+        udp = GV_TRY(UdpSocket::adopt(loop, std::move(kept), wanted, std::move(handlers)));
+        return {};
+    }
     udp = GV_TRY(UdpSocket::open(loop, wanted, std::move(handlers)));
+    // systemd drops a stored socket that reports an error, as after an answer to a closed port.
+    const int off = 0;
+    ::setsockopt(udp->descriptor(), IPPROTO_IP, IP_RECVERR, &off, sizeof off);
+    if (!wanted.bind.is_v4())
+        ::setsockopt(udp->descriptor(), IPPROTO_IPV6, IPV6_RECVERR, &off, sizeof off);
     return {};
 }
 
@@ -199,6 +215,15 @@ Outcome<DnsServer> DnsServer::listen(Loop& loop, Options options) {
 
 void DnsServer::ask_again() {
     state_->ask_again();
+}
+
+void DnsServer::renew_patience() {
+    const Instant until = state_->loop.now() + state_->options.patience;
+    for (State::Waiting& each : state_->waiting) each.until = until;
+}
+
+std::array<int, 2> DnsServer::descriptors() const {
+    return {state_->udp->descriptor(), state_->tcp->descriptor()};
 }
 
 const Endpoint& DnsServer::bound() const {

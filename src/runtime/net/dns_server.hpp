@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -10,6 +11,7 @@
 #include "base/error.hpp"
 #include "runtime/handle.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/process/socket_store.hpp"
 
 namespace grapevine::runtime {
 
@@ -19,7 +21,7 @@ inline constexpr std::size_t kDnsConnectionsMax = 128;
 /// Bytes of a DNS question. The longest name with the usual padding of EDNS needs 384.
 /// At the limit: a datagram is dropped, a connection is closed.
 inline constexpr std::size_t kDnsQuestionBytesMax = 1232;
-/// DNS questions to one address that wait for the lookup of a host name.
+/// DNS questions to one address that wait for the start of the daemon, or for a host name.
 /// At the limit: a further one is answered at once, with what is known.
 inline constexpr std::size_t kDnsWaitingMax = 256;
 
@@ -40,6 +42,7 @@ public:
         /// For a question and its answer together.
         Duration idle_timeout = std::chrono::seconds(10);
         Duration patience = std::chrono::seconds(1);
+        SocketStore* inherited = nullptr;  ///< Its sockets for `bind` are used instead of new ones.
     };
 
     /// Refuses a port in use and an address of another host.
@@ -48,6 +51,10 @@ public:
     [[nodiscard]] const Endpoint& bound() const;
     /// Passes the questions that wait to `answer`. Not from within that.
     void ask_again();
+    /// The `patience` of the questions that wait begins again.
+    void renew_patience();
+    /// For SocketStore::keep_only.
+    [[nodiscard]] std::array<int, 2> descriptors() const;
 
 private:
     struct State;

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <tuple>
 
 #include "runtime/net/socket_address.hpp"
 #include "runtime/system_refusal.hpp"
@@ -64,6 +65,19 @@ Outcome<std::shared_ptr<TcpListener>> TcpListener::listen(Loop& loop, const Endp
     return listener;
 }
 
+Outcome<std::shared_ptr<TcpListener>> TcpListener::adopt(Loop& loop, FileDescriptor socket,
+                                                         const Endpoint& bound,
+                                                         Accepted on_accepted) {
+    std::shared_ptr<TcpListener> listener(new TcpListener(loop, std::move(on_accepted)));
+    error_code failure;
+    listener->acceptor_.assign(to_tcp(bound).protocol(), socket.value(), failure);
+    if (failure) return std::unexpected(refuse_bind("TCP", bound, failure.value()));
+    std::ignore = socket.release();
+    listener->bound_ = bound;
+    listener->accept();
+    return listener;
+}
+
 error_code TcpListener::open(const Endpoint& bind, bool may_come_later) {
     const tcp::endpoint address = to_tcp(bind);
     error_code failure;
@@ -100,7 +114,8 @@ void TcpListener::accept() {
 
 void TcpListener::close() {
     error_code ignored;
-    acceptor_.close(ignored);
+    // Asio's `close` would leave the socket in epoll while another process has it too.
+    FileDescriptor(acceptor_.release(ignored)).reset();
     retry_.cancel();
 }
 

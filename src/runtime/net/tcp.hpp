@@ -7,6 +7,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
+#include "runtime/files/file_descriptor.hpp"
 #include "runtime/loop.hpp"
 
 // Listening and connecting over TCP. For the sources of this folder only.
@@ -38,8 +39,12 @@ public:
     static Outcome<std::shared_ptr<TcpListener>> listen(Loop& loop, const Endpoint& bind,
                                                         Accepted on_accepted,
                                                         bool may_come_later = false);
+    /// The same for a socket that listens at `bound` already.
+    static Outcome<std::shared_ptr<TcpListener>> adopt(Loop& loop, FileDescriptor socket,
+                                                       const Endpoint& bound, Accepted on_accepted);
 
     void close();
+    [[nodiscard]] int descriptor() { return acceptor_.native_handle(); }
     [[nodiscard]] bool is_open() const { return acceptor_.is_open(); }
     /// With the port that 0 became.
     [[nodiscard]] const Endpoint& bound() const { return bound_; }

@@ -379,6 +379,11 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
 
 Outcome<UdpSocket> UdpSocket::open(Loop& loop, const UdpOptions& options, Handlers handlers) {
     FileDescriptor socket = GV_TRY(open_bound(options));
+    return adopt(loop, std::move(socket), options, std::move(handlers));
+}
+
+Outcome<UdpSocket> UdpSocket::adopt(Loop& loop, FileDescriptor socket, const UdpOptions& options,
+                                    Handlers handlers) {
     const auto bound = local_endpoint(socket.value());
     if (!bound) return std::unexpected(system_refusal("cannot read the bound address", errno));
     auto state = std::make_shared<State>(loop, options, std::move(handlers), std::move(socket));
@@ -389,6 +394,10 @@ Outcome<UdpSocket> UdpSocket::open(Loop& loop, const UdpOptions& options, Handle
     }
     GV_TRY_VOID(state->start());
     return UdpSocket(own(std::move(state)));
+}
+
+int UdpSocket::descriptor() const {
+    return state_->fd();
 }
 
 const Endpoint& UdpSocket::bound() const {

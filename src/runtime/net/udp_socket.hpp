@@ -11,6 +11,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/obstacle.hpp"
+#include "runtime/files/file_descriptor.hpp"
 #include "runtime/handle.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/loop.hpp"
@@ -94,7 +95,11 @@ public:
     /// Refuses, with the cure, a port in use, an address of another host, IPv6 on a host without
     /// it, and a group that cannot be joined (see `check_group`, `GroupMembership`).
     static Outcome<UdpSocket> open(Loop& loop, const UdpOptions& options, Handlers handlers);
+    /// Uses a socket that `open` has made with these options, in an earlier process.
+    static Outcome<UdpSocket> adopt(Loop& loop, FileDescriptor socket, const UdpOptions& options,
+                                    Handlers handlers);
 
+    [[nodiscard]] int descriptor() const;
     /// The bound address, with the port that 0 became.
     [[nodiscard]] const Endpoint& bound() const;
 

@@ -1,5 +1,6 @@
 #include "runtime/process/service_manager.hpp"
 
+#include <array>
 #include <cerrno>
 #include <cstddef>
 #include <cstdlib>
@@ -60,16 +61,37 @@ std::optional<Duration> ServiceManager::watchdog_interval() const {
     return *watchdog_ / 2;
 }
 
-bool ServiceManager::send(std::string_view message) {
+bool ServiceManager::store_descriptor(std::string_view name, int descriptor) {
+    return send(fmt::format("FDSTORE=1\nFDNAME={}", name), descriptor);
+}
+
+bool ServiceManager::remove_descriptor(std::string_view name) {
+    return send(fmt::format("FDSTOREREMOVE=1\nFDNAME={}", name));
+}
+
+bool ServiceManager::send(std::string_view message, std::optional<int> descriptor) {
     if (!socket_.is_open()) return true;
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     std::memcpy(address.sun_path, address_.data(), address_.size());
     if (address.sun_path[0] == '@') address.sun_path[0] = '\0';
-    const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address_.size());
-    const ssize_t sent =
-        ::sendto(socket_.value(), message.data(), message.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
-                 reinterpret_cast<const sockaddr*>(&address), length);
+    iovec text{const_cast<char*>(message.data()), message.size()};
+    msghdr header{};
+    header.msg_name = &address;
+    header.msg_namelen = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address_.size());
+    header.msg_iov = &text;
+    header.msg_iovlen = 1;
+    alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+    if (descriptor) {
+        header.msg_control = control.data();
+        header.msg_controllen = control.size();
+        cmsghdr* const part = CMSG_FIRSTHDR(&header);
+        part->cmsg_level = SOL_SOCKET;
+        part->cmsg_type = SCM_RIGHTS;
+        part->cmsg_len = CMSG_LEN(sizeof(int));
+        std::memcpy(CMSG_DATA(part), &*descriptor, sizeof(int));
+    }
+    const ssize_t sent = ::sendmsg(socket_.value(), &header, MSG_NOSIGNAL | MSG_DONTWAIT);
     return sent >= 0 || errno != EAGAIN;
 }
 

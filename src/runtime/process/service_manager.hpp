@@ -42,9 +42,13 @@ public:
     /// watchdog.
     [[nodiscard]] std::optional<Duration> watchdog_interval() const;
 
+    /// See SocketStore. False as for `ready`.
+    [[nodiscard]] bool store_descriptor(std::string_view name, int descriptor);
+    [[nodiscard]] bool remove_descriptor(std::string_view name);
+
 private:
     /// False: there is no room now.
-    bool send(std::string_view message);
+    bool send(std::string_view message, std::optional<int> descriptor = std::nullopt);
 
     FileDescriptor socket_;
     std::string address_;
