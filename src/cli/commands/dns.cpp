@@ -5,13 +5,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <sstream>
+#include <unistd.h>
 
 #include "cli/command.hpp"
 #include "cli/remote.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
-#include "runtime/process/process_output.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -30,9 +30,7 @@ struct ResolvedList {
 
 /// Reads lines such as "Global: 192.0.2.1" and "Link 2 (eth0): 192.0.2.2", which can be continued.
 Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours) {
-    const std::atomic<bool> is_cancelled = false;
-    const auto result = runtime::output_of({"resolvectl", subject}, std::chrono::seconds(10),
-                                           kDnsSetupReadBytes, is_cancelled);
+    const auto result = output_within({"resolvectl", subject}, std::chrono::seconds(10));
     if (!result) {
         return fail(
             ExitCode::failed,
@@ -75,7 +73,7 @@ std::string unit_for_resolved(const NameServer& server) {
     return fmt::format(
         R"(# systemd-resolved: /etc/systemd/system/{0}.service
 # Then: {3}systemctl daemon-reload && systemctl enable {0} && systemctl restart {0}
-# DNS= in resolved.conf would break other names of this host, so the daemon gets an interface.
+# DNS= in resolved.conf would send other names to the daemon too, so it gets an interface.
 [Unit]
 Description=Let systemd-resolved ask Grapevine
 After=systemd-resolved.service
@@ -103,6 +101,15 @@ WantedBy=systemd-resolved.service
             : "");
 }
 
+/// Root tries it in a network of its own, which changes nothing on the host.
+bool can_make_interface() {
+    if (host_has("/sys/class/net/grapevine-dns")) return true;
+    const Texts trial = ::geteuid() == 0
+                            ? Texts{"unshare", "--net", "ip", "link", "add", "type", "veth"}
+                            : Texts{"ip", "-Version"};
+    return output_within(trial, std::chrono::seconds(10)).has_value();
+}
+
 }  // namespace
 
 bool host_has(std::string_view path) {
@@ -110,8 +117,9 @@ bool host_has(std::string_view path) {
     return std::filesystem::exists(std::filesystem::symlink_status(path, unreadable));
 }
 
-/// resolved takes all global servers for equal, and with a domain that begins with '~' it asks them
-/// for no other names. A global server also displaces those of /etc/resolv.conf and FallbackDNS=.
+/// The drop-in is the last resort. resolved sends every question to a global server, so lookups
+/// that find nothing wait for a daemon that hangs. It also takes all global servers for equal, and
+/// ours would displace those of /etc/resolv.conf and FallbackDNS=.
 Attempt<ResolverLines> lines_for_resolved(const NameServer& server) {
     if (!host_has(kResolvedRuns)) return drop_in_for_resolved(server);
     Texts routed;
@@ -120,8 +128,7 @@ Attempt<ResolverLines> lines_for_resolved(const NameServer& server) {
         server.address.port == 53 ? ip_to_string(server.address) : to_string(server.address);
     const ResolvedList servers = GV_TRY(ask_resolved("dns", {address}));
     const ResolvedList domains = GV_TRY(ask_resolved("domain", routed));
-    if (servers.is_on_link && !servers.is_global && !domains.is_global &&
-        !host_has("/sys/class/net/grapevine-dns")) {
+    if (servers.is_on_link && !servers.is_global && !domains.is_global && !can_make_interface()) {
         return drop_in_for_resolved(server);
     }
     if (!servers.is_on_link && !servers.is_global) {
@@ -241,7 +248,7 @@ struct DnsSetup : Command {
         }
         if (parts.empty()) {
             console.err << "This host has none of these resolvers, and /etc/resolv.conf cannot "
-                           "pass on one domain. Install one of them.\n";
+                           "pass on one domain. 'grapevine dns enable' says how to install one.\n";
             for (const KnownResolver& known : kKnownResolvers)
                 parts.push_back(GV_TRY(known.lines(server)).text);
         }

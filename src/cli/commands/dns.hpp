@@ -32,8 +32,15 @@ inline constexpr ResolverFile kManagedDnsmasqFile{"/etc/NetworkManager/dnsmasq.d
                                                   "NetworkManager"};
 inline constexpr ResolverFile kUnboundFile{"/etc/unbound/unbound.conf.d/grapevine.conf", "unbound"};
 inline constexpr ResolverFile kOtherUnboundFile{"/etc/unbound/conf.d/grapevine.conf", "unbound"};
+/// Delays nss-lookup.target at a boot until our names resolve.
+inline constexpr ResolverFile kNamesUnit{"/etc/systemd/system/grapevine-names.service",
+                                         "grapevine-names", true};
+/// packaging/debian/postrm.sh names them too, because it runs when the program is gone.
 inline constexpr std::array kResolverFiles{kResolvedDropIn,     kResolvedUnit, kDnsmasqFile,
-                                           kManagedDnsmasqFile, kUnboundFile,  kOtherUnboundFile};
+                                           kManagedDnsmasqFile, kUnboundFile,  kOtherUnboundFile,
+                                           kNamesUnit};
+/// Of a resolver's file, and of the output of its tools.
+inline constexpr std::size_t kResolverBytesMax = std::size_t{1024} * 1024;
 
 /// A link that leads nowhere. Unlike the files of resolved itself, it is gone after a stop.
 inline constexpr const char* kResolvedRuns =
@@ -52,6 +59,17 @@ bool host_has(std::string_view path);
 Attempt<ResolverLines> lines_for_resolved(const NameServer& server);
 Attempt<ResolverLines> lines_for_dnsmasq(const NameServer& server);
 Attempt<ResolverLines> lines_for_unbound(const NameServer& server);
+
+// -- dns_host.cpp --
+
+Outcome<std::string> output_within(const Texts& words, Duration time_max);
+Attempt<void> call_systemctl(Texts words);
+/// The words behind `key` in /etc/resolv.conf. DHCP can write there, so words that a shell would
+/// interpret are left out.
+Texts resolv_conf_words(std::string_view key);
+using MakeLines = Attempt<ResolverLines> (*)(const NameServer&);
+/// The one that /etc/resolv.conf leads to.
+Attempt<MakeLines> find_resolver();
 
 // -- dns_enable.cpp --
 

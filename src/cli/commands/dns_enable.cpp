@@ -12,8 +12,6 @@
 #include "cli/daemon_command.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
-#include "runtime/net/interfaces.hpp"
-#include "runtime/process/process_output.hpp"
 
 // Sets up the resolver of this host, and undoes that.
 namespace grapevine::cli {
@@ -21,27 +19,25 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t kResolverBytesMax = std::size_t{1024} * 1024;
 /// For a resolver that has just started, and for the first lists of a host that has just joined.
 constexpr Duration kResolverPatience = std::chrono::seconds(10);
 
-Outcome<std::string> output_within(const Texts& words, Duration time_max) {
-    const std::atomic<bool> is_cancelled = false;
-    return runtime::output_of(words, time_max, kResolverBytesMax, is_cancelled);
-}
+/// The C library follows /etc/nsswitch.conf. Programs with a resolver of their own, such as those
+/// with c-ares or musl, read only /etc/resolv.conf.
+enum class LookupWay : std::uint8_t { resolv_conf, library };
+constexpr std::array kLookupWays{LookupWay::resolv_conf, LookupWay::library};
 
-Attempt<void> call_systemctl(Texts words) {
-    words.insert(words.begin(), "systemctl");
-    const auto done = output_within(words, std::chrono::minutes(2));
-    if (done) return {};
-    return fail(ExitCode::failed,
-                fmt::format("'{}' has failed: {}", fmt::join(words, " "), done.error().message),
-                "the journal says why: journalctl -n 50");
-}
+/// One of the names must resolve.
+struct NameTest {
+    Texts names;
+    LookupWay way;
+};
 
-/// In a new process and through the C library, as the programs of this host do.
-bool does_resolve(const std::string& name) {
-    return output_within({"getent", "ahosts", name}, std::chrono::seconds(3)).has_value();
+/// In a new process, which reads those files again.
+bool does_resolve(LookupWay way, const std::string& name) {
+    const Texts words = way == LookupWay::library ? Texts{"getent", "ahosts", name}
+                                                  : Texts{"getent", "-s", "dns", "ahosts", name};
+    return output_within(words, std::chrono::seconds(3)).has_value();
 }
 
 /// In DNS, punctuation counts as '-'.
@@ -51,63 +47,69 @@ std::string as_label(std::string name) {
     return name;
 }
 
-/// The words behind `key`, in all lines that begin with it.
-Texts words_behind(const char* file, std::string_view key) {
-    const Bytes content = runtime::read_file(file, kResolverBytesMax).value_or(Bytes());
-    std::istringstream lines{std::string(as_text(content))};
-    Texts found;
-    for (std::string line; std::getline(lines, line);) {
-        std::istringstream words(line.substr(0, line.find_first_of("#;")));
-        std::string word;
-        if (!(words >> word) || word != key) continue;
-        while (words >> word) found.push_back(word);
-    }
-    return found;
-}
-
-// -- Which resolver --
-
-using MakeLines = Attempt<ResolverLines> (*)(const NameServer&);
-
-/// The one that the programs of this host ask.
-Attempt<MakeLines> find_resolver() {
-    const Texts servers = words_behind("/etc/resolv.conf", "nameserver");
-    const std::string first = servers.empty() ? "127.0.0.1" : servers.front();
-    const bool has_resolved = host_has(kResolvedRuns);
-    if (has_resolved &&
-        (first == "127.0.0.53" ||
-         std::ranges::count(words_behind("/etc/nsswitch.conf", "hosts:"), "resolve") > 0))
-        return lines_for_resolved;
-    const auto is_active = [](const char* unit) {
-        return call_systemctl({"is-active", "--quiet", unit}).has_value();
-    };
-    const bool has_dnsmasq = host_has(kManagedDnsmasqRuns) || is_active("dnsmasq");
-    if (has_dnsmasq || is_active("unbound")) {
-        const auto address =
-            Endpoint::parse(first.contains(':') ? '[' + first + "]:53" : first + ":53");
-        if (address && !runtime::is_address_missing(*address))
-            return has_dnsmasq ? lines_for_dnsmasq : lines_for_unbound;
-        return fail(ExitCode::failed,
-                    fmt::format("{} runs, but the programs of this host ask {}",
-                                has_dnsmasq ? "dnsmasq" : "unbound", safe_text(first)),
-                    "write 'nameserver 127.0.0.1' as the first server of /etc/resolv.conf, and "
-                    "run: grapevine dns enable");
-    }
-    if (has_resolved) {
-        return fail(ExitCode::failed,
-                    "systemd-resolved runs, but the programs of this host do not ask it",
-                    "run: ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf && "
-                    "grapevine dns enable");
-    }
-    return fail(ExitCode::failed,
-                "this host runs no resolver that could pass the names of services to the daemon",
-                "install systemd-resolved, dnsmasq or unbound, check that ordinary names still "
-                "resolve, and run: grapevine dns enable");
-}
-
 // -- Our files --
 
 using ResolverSetup = std::vector<ResolverLines>;
+
+/// The name of an address resolves as soon as the lists of its overlay have settled, whatever the
+/// host is called by then. The unit does not run our program, so it also works after a downgrade.
+ResolverLines unit_that_awaits_names(const Texts& overlays, const std::string& domain) {
+    Texts names;
+    for (const std::string& overlay : overlays) {
+        names.push_back(
+            fmt::format("c0000201.addr.{}{}.", overlays.size() == 1 ? "" : overlay + '.', domain));
+    }
+    return {fmt::format(R"(# Written by `grapevine dns enable`.
+[Unit]
+Description=Wait until the names of Grapevine resolve
+# Not after the daemon: that can wait for a VPN, which waits for nss-lookup.target.
+After=network.target grapevine-dns.service
+Before=nss-lookup.target
+Wants=nss-lookup.target
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=-timeout 15 sh -c 'until timeout 2 getent hosts {}; do sleep 0.2; done'
+StandardOutput=null
+
+[Install]
+WantedBy=grapevine.service
+)",
+                        fmt::join(names, " ")),
+            kNamesUnit};
+}
+
+const ResolverLines* lines_in(const ResolverSetup& setup, const ResolverFile& file) {
+    const auto found = std::ranges::find(
+        setup, file.path, [](const ResolverLines& lines) { return lines.file.path; });
+    return found == setup.end() ? nullptr : &*found;
+}
+
+bool is_part_of(const ResolverSetup& setup, const ResolverLines& lines) {
+    const ResolverLines* const found = lines_in(setup, lines.file);
+    return found != nullptr && found->text == lines.text;
+}
+
+bool has_added_settings(const ResolverLines& drop_in) {
+    std::istringstream lines(drop_in.text);
+    for (std::string line; std::getline(lines, line);) {
+        if (line.contains('=') && !line.starts_with('#') && !line.starts_with("DNS=") &&
+            !line.starts_with("Domains=~"))
+            return true;
+    }
+    return false;
+}
+
+/// For a setup that works. Its file stays if possible, because it can have lines for Docker.
+ResolverLines updated_lines(const ResolverSetup& present, const ResolverLines& fresh) {
+    const ResolverLines* old = lines_in(present, fresh.file);
+    if (old == nullptr && fresh.file.path == kResolvedUnit.path) {
+        old = lines_in(present, kResolvedDropIn);
+        if (old != nullptr && !has_added_settings(*old)) return fresh;
+    }
+    return old != nullptr ? *old : fresh;
+}
 
 Attempt<ResolverSetup> installed_setup() {
     ResolverSetup found;
@@ -143,6 +145,7 @@ Attempt<void> install_lines(const ResolverLines& lines) {
     const std::string unit(lines.file.unit);
     GV_TRY_VOID(call_systemctl({"daemon-reload"}));
     GV_TRY_VOID(call_systemctl({"enable", unit}));
+    if (lines.file.path == kNamesUnit.path) return {};  // It is for the next boot.
     return call_systemctl({"restart", unit});
 }
 
@@ -159,7 +162,9 @@ Attempt<void> remove_lines(const ResolverFile& file) {
 }
 
 Attempt<void> replace_setup(const ResolverSetup& present, const ResolverSetup& next) {
-    for (const ResolverLines& lines : present) GV_TRY_VOID(remove_lines(lines.file));
+    for (const ResolverLines& lines : present) {
+        if (lines_in(next, lines.file) == nullptr) GV_TRY_VOID(remove_lines(lines.file));
+    }
     for (const ResolverLines& lines : next) GV_TRY_VOID(install_lines(lines));
     return {};
 }
@@ -190,7 +195,7 @@ public:
                         : "; and that could not be undone: " + undone_.error().message;
             return std::unexpected(is_changed.error());
         }
-        if (*is_changed && ordinary_names_.empty()) {
+        if (*is_changed && ordinary_tests_.empty()) {
             console_.err << "warning: no ordinary name was tested, because example.com did not "
                             "resolve before; check one of yours\n";
         }
@@ -205,12 +210,16 @@ private:
     Attempt<void> choose_ordinary_name(const Texts& given) {
         Texts names = given;
         if (given.empty()) {
-            names = words_behind("/etc/resolv.conf", "search");
+            names = resolv_conf_words("search");
             names.insert(names.begin(), "example.com");
-            std::erase(names, ".");
         }
-        const auto found = std::ranges::find_if(names, does_resolve);
-        if (found != names.end()) ordinary_names_ = {*found};
+        const auto found =
+            std::ranges::find_if(names, std::bind_front(does_resolve, LookupWay::library));
+        if (found != names.end()) {
+            if (does_resolve(LookupWay::resolv_conf, *found))
+                ordinary_tests_.push_back({{*found}, LookupWay::resolv_conf});
+            ordinary_tests_.push_back({{*found}, LookupWay::library});
+        }
         if (found != names.end() || given.empty()) return {};
         return fail(ExitCode::failed,
                     fmt::format("{} does not resolve now", safe_text(given.front())),
@@ -225,39 +234,65 @@ private:
             server_.domains.push_back(safe_text(text_of(domain)));
         if (server_.domains.empty())
             return fail(ExitCode::failed, "the daemon does not serve DNS", "see: grapevine status");
-        GV_TRY_VOID(choose_own_names());
-        const ResolverSetup present = GV_TRY(installed_setup());
-        if (!present.empty() &&
-            std::ranges::all_of(own_names_, std::bind_front(&DnsEnabling::test_one_of, this)))
-            return false;
+        const Texts overlays = GV_TRY(choose_own_names());
+        ResolverSetup present = GV_TRY(installed_setup());
+        const bool does_work =
+            !present.empty() &&
+            std::ranges::all_of(own_tests_, std::bind_front(&DnsEnabling::passes, this));
+        ResolverLines lines = GV_TRY(make_lines(server_));
+        if (does_work) lines = updated_lines(present, lines);
+        GV_TRY_VOID(check_lines(lines));
+        ResolverSetup next{lines, unit_that_awaits_names(overlays, server_.domains.front())};
+        if (does_work) {
+            const ResolverSetup before = present;
+            std::erase_if(present, std::bind_front(is_part_of, next));
+            std::erase_if(next, std::bind_front(is_part_of, before));
+            if (present.empty() && next.empty()) return false;
+        }
         tested_.clear();
-        const ResolverSetup next{GV_TRY(make_lines(server_))};
-        if (next.front().file.path.empty()) {
-            return fail(ExitCode::failed,
-                        "the resolver of this host has no folder for further files",
-                        "set dns.bind, and add the lines of 'grapevine dns setup' to its file");
-        }
-        if (next.front().file.is_unit && !output_within({"ip", "-Version"}, kResolverPatience)) {
-            return fail(ExitCode::failed, "the setup for this host needs the program ip",
-                        "install iproute2, and run: grapevine dns enable");
-        }
         Attempt<void> done = replace_setup(present, next);
-        if (done) done = test();
+        if (done) done = test(own_tests_);
+        if (done) done = test(ordinary_tests_);
         if (done) return true;
         note_undoing(replace_setup(next, present));
         return std::unexpected(done.error());
     }
 
+    Attempt<void> check_lines(const ResolverLines& lines) const {
+        if (lines.file.path.empty()) {
+            return fail(ExitCode::failed,
+                        "the resolver of this host has no folder for further files",
+                        "set dns.bind, and add the lines of 'grapevine dns setup' to its file");
+        }
+        if (lines.file.is_unit && !output_within({"ip", "-Version"}, kResolverPatience)) {
+            return fail(ExitCode::failed, "the setup for this host needs the program ip",
+                        "install iproute2, and run: grapevine dns enable");
+        }
+        if (lines.file.path == kResolvedDropIn.path) {
+            console_.err << fmt::format(
+                "warning: if the daemon hangs, ordinary lookups can wait for it; to avoid that, "
+                "{}, and run: grapevine dns enable\n",
+                has_added_settings(lines)
+                    ? fmt::format("move your own lines out of {}", lines.file.path)
+                    : "install iproute2 and allow veth interfaces");
+        }
+        return {};
+    }
+
     /// Those of a few services that work, and last that of this host, which always exists. One of
     /// them must resolve: a service can have no instance for this host, whatever the resolver does.
-    Attempt<void> choose_own_names() {
+    /// Returns the overlays that have names.
+    Attempt<Texts> choose_own_names() {
         constexpr std::size_t kServicesMax = 2;
         const json::value overlays = GV_TRY(remote_.get("/v1/overlays"));
+        Texts running;
         for (const json::value& overlay : items_at(overlays, "overlays")) {
             const std::string name = text_at(overlay, "name");
             if (text_at(overlay, "state") != "running" ||
                 text_at(overlay, "protocol") == "gossiperl")
                 continue;
+            running.push_back(name);
+            if (running.size() > 1) continue;
             const json::value status =
                 remote_.get("/v1/overlays/" + percent_encoded(name) + "/status")
                     .value_or(json::value());
@@ -266,36 +301,44 @@ private:
                 if (number_at(service, "available") > 0 && names.size() < kServicesMax)
                     names.push_back(as_label(text_at(service, "name")) + ".service");
             }
-            names.push_back(fmt::format("{}.node.{}", as_label(text_at(overlay, "member_name")),
-                                        as_label(name)));
+            names.push_back(
+                fmt::format("{}.node.{}", as_label(text_at(overlay, "member_name")), name));
             for (const std::string& domain : server_.domains) {
-                for (std::string& each : own_names_.emplace_back(names)) each += '.' + domain;
+                Texts whole = names;
+                for (std::string& each : whole) each += '.' + domain;
+                for (const LookupWay way : kLookupWays) own_tests_.push_back({whole, way});
             }
-            return {};
         }
+        if (!running.empty()) return running;
         return fail(ExitCode::failed, "this host is in no overlay, so no name can be tested",
                     "run 'grapevine init NAME --dns' or 'grapevine join INVITATION --dns'");
     }
 
     /// Adds the first one that resolves to `tested_`.
-    bool test_one_of(const Texts& names) {
-        const auto found = std::ranges::find_if(names, does_resolve);
-        if (found != names.end()) tested_.emplace_back(*found);
-        return found != names.end();
+    bool passes(const NameTest& wanted) {
+        const auto found =
+            std::ranges::find_if(wanted.names, std::bind_front(does_resolve, wanted.way));
+        if (found == wanted.names.end()) return false;
+        if (wanted.way == LookupWay::library) tested_.emplace_back(*found);
+        return true;
     }
 
-    Attempt<void> test() {
+    Attempt<void> test(const std::vector<NameTest>& all) {
         const runtime::SteadyClock clock;
-        std::vector<Texts> all = own_names_;
-        all.push_back(ordinary_names_);
-        for (const Texts& names : all) {
+        for (const NameTest& each : all) {
             const Instant end = clock.now() + kResolverPatience;
-            while (!names.empty() && !test_one_of(names)) {
+            while (!passes(each)) {
                 if (clock.now() >= end) {
-                    return fail(ExitCode::failed,
-                                fmt::format("with the new setup, {} does not resolve",
-                                            safe_text(names.back())),
-                                "see the resolver's log, and the lines of 'grapevine dns setup'");
+                    const bool is_library = each.way == LookupWay::library;
+                    return fail(
+                        ExitCode::failed,
+                        fmt::format("with the new setup, {} does not resolve through {}",
+                                    safe_text(each.names.back()),
+                                    is_library ? "the C library" : "/etc/resolv.conf"),
+                        is_library
+                            ? "in the line 'hosts:' of /etc/nsswitch.conf, write 'dns' right after "
+                              "'files'"
+                            : "see the resolver's log, and the lines of 'grapevine dns setup'");
                 }
                 std::this_thread::sleep_for(std::chrono::milliseconds(200));
             }
@@ -310,8 +353,8 @@ private:
     Remote& remote_;
     const Console& console_;
     NameServer server_;
-    std::vector<Texts> own_names_;  ///< For each domain.
-    Texts ordinary_names_;          ///< One; or none, if none resolved before.
+    std::vector<NameTest> own_tests_;       ///< For each domain and way.
+    std::vector<NameTest> ordinary_tests_;  ///< For each way that worked before.
     json::array tested_;
     Attempt<void> undone_;  ///< The first step back that failed.
 };
@@ -370,7 +413,8 @@ void add_dns_switches(Commands& family) {
   sudo grapevine dns enable
 
 It starts the daemon's DNS server, and sets up systemd-resolved, dnsmasq or unbound. It then tests a
-name of the overlay and an ordinary name, and undoes its change if one of them does not resolve.)");
+name of the overlay and an ordinary name, and undoes its change if one of them does not resolve.
+At a boot, units such as nginx then wait up to 15 seconds for these names.)");
     family.add<DnsDisable>("disable", "Undo 'enable'.", R"(Examples:
   sudo grapevine dns disable)");
 }
