@@ -1,6 +1,6 @@
 #!/bin/sh
 # Undoes install.sh, or `cmake --install` and setup.sh. With --purge it also deletes the
-# configuration file and the state, which has this host's keys.
+# configuration file and the state, which has this host's keys, and undoes `grapevine dns enable`.
 set -eu
 prefix=$(cd "$(dirname "$0")/../.." && pwd)
 
@@ -14,6 +14,10 @@ case $* in '' | --purge) ;; *) fail "usage: uninstall.sh [--purge]" ;; esac
 grep -qsF "=$prefix/bin/grapevine " "$prefix/lib/systemd/system/grapevine.service" ||
     fail "nothing is installed in $prefix: run /usr/local/share/grapevine/uninstall.sh"
 
+if [ "$*" = --purge ] && [ -d /run/systemd/system ]; then
+    # With a stopped daemon it restores the resolver too, and then reports an error.
+    "$prefix/bin/grapevine" dns disable || echo "The removal continues." >&2
+fi
 if command -v systemctl >/dev/null; then
     for unit in grapevine-containers grapevine-render grapevine-started.target grapevine; do
         if [ -d /run/systemd/system ] && systemctl cat $unit >/dev/null 2>&1; then
