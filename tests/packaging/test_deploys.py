@@ -29,7 +29,7 @@ from pages import Example, read_examples
 PAGE = "docs/tutorial/first-service.md"
 HOSTS = ("alpha", "beta", "gamma")
 INSTALLABLE = ("gunicorn", "bind9-dnsutils", "nginx", "curl", "haproxy", "socat", "procps",
-               "systemd-resolved", "dnsmasq", "iproute2")
+               "systemd-resolved", "dnsmasq", "unbound", "iproute2")
 DEPLOYS = 20
 REQUESTS_PER_SECOND = 200
 # Gunicorn's worker runs this at its exit. Its port stays open meanwhile, and nobody answers.
@@ -480,9 +480,10 @@ def test_the_lines_for_systemd_resolved_keep_the_other_names() -> None:
                        for word in ("First", "Then"))
         gamma.run(f"{first}\ncat > {file} <<'END'\n{lines}\nEND\n{then}")
 
-    gamma.run("resolvectl dns lan 192.0.2.3")
+    gamma.run("resolvectl dns lan 192.0.2.3; chmod o-x /bin/ip")
     follow_the_lines("/etc/systemd/resolved.conf.d/grapevine.conf")
-    both_resolve("with a server on an interface")
+    both_resolve("with a server on an interface, and without the program ip")
+    gamma.run("chmod o+x /bin/ip")
 
     gamma.run("""resolvectl revert lan; echo DNS=192.0.2.3 >> /etc/systemd/resolved.conf
         systemctl restart systemd-resolved""")

@@ -159,7 +159,7 @@ def test_the_short_way_needs_only_an_invitation() -> None:
     for machine in (alpha, beta):
         changes, said = play(machine, **short)
         check(changes == 0, "a second run changes nothing", said[-4000:])
-    check_fails("the error names a resolver to install", "install systemd-resolved", beta,
+    check_fails("the error names a resolver to install", "install -y dnsmasq", beta,
                 dns=True, **short)
     check_changes("settings of the overlay add to it", beta, **short,
                   settings="[overlay.prod]\nservice_policy = 'all'\n")

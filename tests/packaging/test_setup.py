@@ -1,21 +1,24 @@
 """The README's short way on three booted hosts with different resolvers: `./dev test setup`.
 
-alpha has systemd-resolved, beta has dnsmasq, and gamma has neither. The tests share these hosts.
+alpha has systemd-resolved, and beta has unbound. gamma has no resolver, and gets dnsmasq by
+following the advice of the command. The tests share these hosts.
 """
 
 import contextlib
 import functools
+import json
 import re
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 import roots
-from harness import BINARY, check, main
+from harness import BINARY, check, main, tell
 from hosts import Network
 from machines import Machine, booted, copy_libraries, copy_of
-from package import CHECKOUT
+from package import CHECKOUT, output_of
 from pages import read_examples
 from test_deploys import INSTALLABLE, package_of_the_program
 
@@ -27,13 +30,34 @@ PREPARATIONS = {
         echo DNS={NAME_SERVER} >> /etc/systemd/resolved.conf
         ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
         systemctl restart dbus systemd-resolved""",
-    "beta": f"""printf 'nameserver 127.0.0.1\\nnameserver {NAME_SERVER}\\n' > /etc/resolv.conf
-        apt-get install -y dnsmasq && systemctl restart dnsmasq""",
+    "beta": f"""apt-get install -y unbound
+        echo 'server: domain-insecure: "." forward-zone: name: "." forward-addr: {NAME_SERVER}' \\
+            > /etc/unbound/unbound.conf.d/own.conf
+        rm /etc/unbound/unbound.conf.d/root-auto-trust-anchor-file.conf
+        echo nameserver 127.0.0.1 > /etc/resolv.conf; systemctl restart unbound""",
     "gamma": f"echo nameserver {NAME_SERVER} > /etc/resolv.conf",
 }
-STATE = "cat /etc/resolv.conf; find /etc -iname '*grapevine*'; grapevine info --json | grep dns_"
-FETCH = "curl -s http://web.service.grapevine.internal:8080/"
+STATE = """cat /etc/resolv.conf; find /etc -iname '*grapevine*' | sort
+    grapevine info --json | grep dns_"""
+WEB = "web.service.grapevine.internal"
+WEB_ADDRESS = "192.0.2.3"
+FETCH = f"curl -s http://{WEB}:8080/"
+ASK_DAEMON = f"dig @127.0.0.1 -p 8600 +short +tries=1 {WEB}"
+OUR_FILES = r"grapevine\.conf|grapevine-dns|grapevine-names"
+DROP_IN = "/etc/systemd/resolved.conf.d/grapevine.conf"
+INSTALL = "dpkg --force-unsafe-io --install /root/grapevine_*.deb"
+LOOKUPS = "tests/packaging/lookups.py"
+RELEASE_0_5_0 = "144d9d72"
 RESOURCES = contextlib.ExitStack()
+
+
+def follow_advice(machine: Machine, command: str, reason: str) -> None:
+    before = machine.run(STATE)
+    done = machine.attempt(command)
+    check(done.returncode != 0 and reason in done.stdout, f"it says: {reason}", done.stdout)
+    check(machine.run(STATE) == before, "and changes nothing")
+    advice, = re.findall(r"cure: .*?run: (.*)", done.stdout)
+    machine.run(advice)
 
 
 class Site:
@@ -45,20 +69,21 @@ class Site:
         self._network.host("router")
         server = RESOURCES.enter_context(subprocess.Popen(
             ["nsenter", f"--net={self._namespace('router')}", "dnsmasq", "--keep-in-foreground",
-             "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--local=/example.com/",
+             "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--local=/#/",
              f"--address=/example.com/{ITS_ADDRESS}"]))
         RESOURCES.callback(server.terminate)
         work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
-        deb = package_of_the_program(Path(work))
+        self.deb = package_of_the_program(Path(work))
         template = roots.bootable(roots.own_suite(), installable=INSTALLABLE)
         for name, preparation in PREPARATIONS.items():
-            root = RESOURCES.enter_context(copy_of(template))
-            shutil.copy(deb, root / "root")
+            root = RESOURCES.enter_context(copy_of(template, CHECKOUT / LOOKUPS))
+            shutil.copy(self.deb, root / "root")
             copy_libraries(BINARY, root)
             (root / "etc/hostname").write_text(f"{name}\n")
             (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
             self._boot(name, root)
-            self.machines[name].run(f"apt-get install -y curl gunicorn\n{preparation}")
+            self.machines[name].run("apt-get install -y curl gunicorn bind9-dnsutils")
+            self.machines[name].run(preparation)
             self.machines[name].shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
 
     def _namespace(self, name: str) -> Path:
@@ -88,10 +113,8 @@ class Site:
         if command.startswith("grapevine join"):
             command = self.join
         if name == "gamma" and "--dns" in command:
-            before = machine.run(STATE)
-            machine.refuses("without a resolver, --dns says what to install", command,
-                            "install systemd-resolved, dnsmasq or unbound")
-            check(machine.run(STATE) == before, "and changes nothing")
+            follow_advice(machine, command, "this host runs no resolver")
+            self.typed += 1
         elif command.startswith("grapevine service register"):
             # The reader's web server.
             machine.run("""cd /srv
@@ -119,8 +142,7 @@ def check_all_works(hosts: Site) -> None:
         machine.shows(f"{name} sees all",
                       "grapevine members --status alive | grep -c ' alive '", "3")
         machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
-        if name != "gamma":
-            machine.shows(f"{name} reaches the service by name", FETCH, "hello")
+        machine.shows(f"{name} reaches the service by name", FETCH, "hello")
 
 
 def test_the_short_way_takes_at_most_ten_commands() -> None:
@@ -130,7 +152,8 @@ def test_the_short_way_takes_at_most_ten_commands() -> None:
 
 def test_both_commands_can_be_repeated() -> None:
     for name, unit, command in (("alpha", "grapevine-dns", "grapevine init prod --dns"),
-                                ("beta", "dnsmasq", site().join)):
+                                ("beta", "unbound", site().join),
+                                ("gamma", "dnsmasq", site().join)):
         machine = site().machines[name]
         look = f"{STATE}; systemctl show -p InvocationID {unit} grapevine"
         before = machine.run(look)
@@ -146,11 +169,10 @@ def test_it_all_works_after_a_reboot() -> None:
 
 
 def test_dns_can_be_undone() -> None:
-    for name in ("alpha", "beta"):
-        machine = site().machines[name]
+    for name, machine in site().machines.items():
         machine.run("grapevine dns disable && grapevine dns disable")
         left = machine.run(f"{STATE}; ls /sys/class/net")
-        check(not re.search(r"grapevine\.conf|grapevine-dns|dns_address", left),
+        check(not re.search(f"{OUR_FILES}|dns_address", left),
               "nothing is left", left)
         check(machine.attempt(FETCH).returncode != 0, f"{name} finds no service")
         machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
@@ -159,21 +181,190 @@ def test_dns_can_be_undone() -> None:
 
 
 def test_a_setup_that_does_not_work_is_undone() -> None:
-    beta = site().machines["beta"]
-    beta.run("grapevine dns disable")
+    gamma = site().machines["gamma"]
+    gamma.run("grapevine dns disable")
     # The first does not read our file. The second loses its servers at its next start.
     for fault, repair, name in (
             ("sed -i 's/^CONFIG_DIR/#&/' /etc/default/dnsmasq",
-             "sed -i 's/^#CONFIG_DIR/CONFIG_DIR/' /etc/default/dnsmasq", "beta.node"),
+             "sed -i 's/^#CONFIG_DIR/CONFIG_DIR/' /etc/default/dnsmasq", "gamma.node"),
             ("echo address=/example.com/ > /etc/dnsmasq.d/own", "rm /etc/dnsmasq.d/own",
              "example.com")):
-        beta.run(fault)
-        before = beta.run(STATE)
-        beta.refuses(f"the test of {name} fails", "grapevine dns enable", name)
-        check(beta.run(STATE) == before, "all is as it was")
-        beta.run(f"{repair}; systemctl reset-failed; systemctl restart dnsmasq")
-    beta.run("grapevine dns enable")
+        gamma.run(fault)
+        before = gamma.run(STATE)
+        gamma.refuses(f"the test of {name} fails", "grapevine dns enable", name)
+        check(gamma.run(STATE) == before, "all is as it was")
+        gamma.run(f"{repair}; systemctl reset-failed; systemctl restart dnsmasq")
+    gamma.run("grapevine dns enable")
     check_all_works(site())
+
+
+def check_both_ways(machine: Machine) -> None:
+    for name, address in ((WEB, WEB_ADDRESS), ("example.com", ITS_ADDRESS)):
+        machine.shows(f"dig finds {name}", f"dig +short {name}", address)
+        machine.shows("so does the C library", f"getent hosts {name}", f"{address} {name}")
+
+
+def test_the_advice_for_a_bypassed_resolver_works() -> None:
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    bypass = f"rm /etc/resolv.conf; echo nameserver {NAME_SERVER} > /etc/resolv.conf"
+    restart = "systemctl reset-failed; systemctl restart systemd-resolved"
+    alpha.run("apt-get install -y libnss-resolve; cp /etc/systemd/resolved.conf /srv")
+    # In the first case, resolved knows its server only from the file that the advice replaces.
+    for fault in (f"{bypass}; sed -i /^DNS=/d /etc/systemd/resolved.conf",
+                  "echo DNSStubListener=no >> /etc/systemd/resolved.conf"):
+        alpha.run(f"grapevine dns disable; {fault}; {restart}")
+        follow_advice(alpha, "grapevine dns enable", f"/etc/resolv.conf ask {NAME_SERVER}")
+        check_both_ways(alpha)
+        alpha.run(f"""cp /srv/resolved.conf /etc/systemd
+            rm /etc/systemd/resolved.conf.d/use-stub.conf; {restart}""")
+    gamma.run("echo options rotate >> /etc/resolv.conf")
+    gamma.refuses("servers that take turns are refused", "grapevine dns enable", "'rotate'")
+    gamma.run(bypass)
+    follow_advice(gamma, "grapevine dns enable", f"/etc/resolv.conf ask {NAME_SERVER}")
+    check_both_ways(gamma)
+
+
+@contextlib.contextmanager
+def no_lookup_fails(name: str) -> Iterator[None]:
+    machine = site().machines[name]
+    machine.shows(f"{name} reaches the service by name", FETCH, "hello")
+    machine.run(f""": > /run/lookups; systemctl reset-failed
+        systemd-run -u lookups -p StandardOutput=append:/run/lookups python3 /srv/lookups.py {WEB}
+        until [ -s /run/lookups ]; do sleep 0.1; done""")
+    yield
+    lines = machine.run("systemctl stop lookups; cat /run/lookups").splitlines()
+    failed = [line for line in lines if not line.endswith(f" {WEB_ADDRESS}")]
+    tell(f"the slowest took {max(float(line.split()[0]) for line in lines)} s")
+    check(not failed, f"none of {len(lines)} lookups has failed on {name}", failed,
+          machine.run("journalctl -n 200"))
+
+
+def test_restarts_crashes_and_a_reinstallation_fail_no_lookup() -> None:
+    crash = "systemctl kill -s KILL --kill-whom=main grapevine"
+    for name, machine in site().machines.items():
+        with no_lookup_fails(name):
+            for event in ["systemctl restart grapevine"] * 10 + [crash] * 3 + [INSTALL]:
+                machine.run(f"""run() {{ systemctl show -p InvocationID grapevine; }}
+                    before=$(run); {event}
+                    until [ "$(run)" != "$before" ] && systemctl is-active grapevine
+                    do sleep 0.1; done
+                    {ASK_DAEMON} +tries=10; enough=$(($(wc -l < /run/lookups) + 10))
+                    until [ $(wc -l < /run/lookups) -ge $enough ]; do sleep 0.2; done""")
+
+
+def check_port_is_closed(machine: Machine, when: str) -> None:
+    for way in ("+notcp", "+tcp"):
+        machine.shows(f"a question with {way} is refused {when}",
+                      f"{ASK_DAEMON} {way} | grep -o -m 1 'connection refused'",
+                      "connection refused")
+
+
+def test_systemd_holds_only_sockets_that_will_answer() -> None:
+    alpha = site().machines["alpha"]
+    held = "systemctl show --value -p NFileDescriptorStore grapevine"
+    config = "/etc/grapevine/grapevine.toml"
+    alpha.run(f"""systemctl reset-failed; systemctl kill -s STOP grapevine
+        {ASK_DAEMON} +time=1 || true; systemctl kill -s CONT grapevine; {ASK_DAEMON}""")
+    alpha.shows("an answer to a client that has given up costs no socket", held, "2")
+    binds = ", ".join(f'"127.0.0.{number}:8600"' for number in range(2, 6))
+    alpha.run(f"""cp {config} /srv/config; printf '[dns]\\nbind = [{binds}]\\n' > {config}
+        systemctl restart grapevine; systemctl restart grapevine""")
+    alpha.shows("the store has room for the most addresses", held, "10")
+    alpha.shows("a kept socket answers over TCP", f"{ASK_DAEMON} +tcp", WEB_ADDRESS)
+    alpha.run(f"cat /srv/config > {config}; systemctl restart grapevine")
+    alpha.shows("addresses that were removed are closed", "ss -Hlntu sport 8600 | wc -l", "2")
+    alpha.run("systemctl stop grapevine")
+    check_port_is_closed(alpha, "after a stop")
+    alpha.run(f"""systemctl start grapevine; echo invalid > {config}
+        systemctl restart grapevine || true""")
+    check_port_is_closed(alpha, "when the daemon cannot start")
+    alpha.run(f"""cat /srv/config > {config}; systemctl reset-failed; systemctl start grapevine
+        grapevine dns disable""")
+    check_port_is_closed(alpha, "after dns disable")
+    alpha.run("grapevine dns enable")
+    check_all_works(site())
+
+
+def package_of_0_5_0() -> Path:
+    """With the program, the unit and the scripts of that release."""
+    tree, deb = site().deb.with_name("old"), site().deb.with_name("old.deb")
+    output_of("dpkg-deb", "--raw-extract", site().deb, tree)
+    program = output_of(CHECKOUT / "tests/compatibility/build_release.sh", RELEASE_0_5_0)
+    output_of("objcopy", "--strip-all", program, tree / "usr/bin/grapevine")
+    sources = {tree / f"DEBIAN/{name}": f"debian/{name}.sh"
+               for name in ("postinst", "prerm", "postrm")}
+    sources[next(tree.rglob("system/grapevine.service"))] = "grapevine.service"
+    for target, source in sources.items():
+        target.write_text(
+            output_of("git", "-C", CHECKOUT, "show", f"{RELEASE_0_5_0}:packaging/{source}") + "\n")
+    output_of("dpkg-deb", "-Znone", "--build", tree, deb)
+    for machine in site().machines.values():
+        copy_libraries(program, machine.root)
+    return deb
+
+
+def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date() -> None:
+    old = package_of_0_5_0()
+    alpha, beta = site().machines["alpha"], site().machines["beta"]
+    for machine in site().machines.values():
+        shutil.copy(old, machine.root / "srv")
+        machine.run("systemctl reset-failed; dpkg --force-unsafe-io --install /srv/old.deb")
+    check_all_works(site())
+    # As with DHCP, for which 0.5.0 writes a drop-in.
+    alpha.run(f"""sed -i /^DNS=/d /etc/systemd/resolved.conf; systemctl restart systemd-resolved
+        resolvectl dns lan {NAME_SERVER}""")
+    for machine in site().machines.values():
+        machine.run(f"""systemctl disable grapevine-names
+            rm /etc/systemd/system/grapevine-names.service
+            grapevine dns disable; grapevine dns enable; {INSTALL}; {ASK_DAEMON} +tries=10""")
+    alpha.run(f"""echo Cache=no >> {DROP_IN}; grapevine dns enable 2>&1 | grep 'your own lines'
+        sed -i /^Cache/d {DROP_IN}""")
+    of_unbound = "/etc/unbound/unbound.conf.d/grapevine.conf"
+    beta.run(f"echo 'server: ip-freebind: yes' >> {of_unbound}")
+    for name, machine in site().machines.items():
+        for is_changed in (True, False):
+            answer = json.loads(machine.run("grapevine dns enable --json"))
+            check(answer["is_changed"] == is_changed, f"is_changed is {is_changed} on {name}")
+        machine.shows("a boot waits for names", "systemctl is-enabled grapevine-names", "enabled")
+    beta.shows("the operator's line is kept", f"grep -c freebind {of_unbound}", "1")
+    alpha.run(f"[ ! -e {DROP_IN} ]; systemctl kill -s STOP grapevine")
+    answer = alpha.run("dig +tries=1 missing.example.org; systemctl kill -s CONT grapevine")
+    check("NXDOMAIN" in answer, "an ordinary lookup does not wait for a daemon that hangs", answer)
+    alpha.run(f"echo DNS={NAME_SERVER} >> /etc/systemd/resolved.conf")
+    check_all_works(site())
+
+
+def test_nginx_with_the_name_of_a_service_runs_after_each_boot() -> None:
+    hosts = site()
+    hosts.machines["alpha"].run("grapevine service register far --port 8080")
+    for name in PREPARATIONS:
+        service = "far" if name == "beta" else "web"  # It stays up while this host boots.
+        upstream = f"http://{service}.service.grapevine.internal:8080"
+        hosts.machines[name].run(f"""apt-get install -y nginx; grapevine service wait {service}
+            echo 'server {{ listen 8000; location / {{ proxy_pass {upstream}; }} }}' \\
+                > /etc/nginx/conf.d/names.conf""")
+        for boot in range(1, 4):
+            hosts.reboot(name)
+            hosts.machines[name].shows(f"nginx runs after boot {boot} of {name}",
+                                       "systemctl is-active nginx", "active")
+            hosts.machines[name].shows(
+                "the wait has ended because names resolve",
+                "systemctl show -p ExecStart grapevine-names | grep -o 'code=.*status=[0-9]*'",
+                "code=exited ; status=0")
+    hosts.machines["gamma"].shows(
+        "the wait also succeeds without names", """systemctl stop grapevine
+        systemctl restart grapevine-names; systemctl is-active grapevine-names
+        systemctl start grapevine""", "active")
+
+
+def test_a_purge_undoes_the_setup() -> None:
+    """It must be the last test."""
+    for name, machine in site().machines.items():
+        machine.run("dpkg --remove grapevine; dpkg --purge grapevine")
+        left = machine.run("find /etc -iname '*grapevine*'; ls /sys/class/net")
+        check(not re.search(OUR_FILES, left), f"nothing is left on {name}", left)
+        machine.shows("our domain goes to the usual server", f"dig {WEB} | grep -c NXDOMAIN", "1")
+        machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
 
 
 if __name__ == "__main__":
