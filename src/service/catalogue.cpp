@@ -461,10 +461,17 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
     const bool is_overlooked = facts.visible.is_up && instance.external.empty() && facts.reported &&
                                instance.number >= facts.statuses.next_number &&
                                facts.reported->written > instance.held.written + kAnnouncementDelay;
+    // Checkers do not publish whether a flapping external instance passes now: older readers would
+    // apply that to an instance which the other checkers have voted available.
+    const bool is_damped_external =
+        !instance.external.empty() && status == Status::flapping &&
+        (is_available(facts.statuses.status_of(instance.number)) ||
+         std::ranges::count(facts.statuses.failing, instance.number) > 0);
+    const bool may_work = is_overlooked || is_damped_external;
     const control::Fallback fallback =
-        is_overlooked ? control::Fallback::failing_checks : facts.fallback_of(instance, status);
+        may_work ? control::Fallback::failing_checks : facts.fallback_of(instance, status);
     const bool is_unconfirmed =
-        is_overlooked || std::ranges::count(facts.statuses.unconfirmed, instance.number) > 0;
+        may_work || std::ranges::count(facts.statuses.unconfirmed, instance.number) > 0;
     const bool has_other_fallback =
         instance.fallback != fallback || instance.is_unconfirmed != is_unconfirmed;
     instance.fallback = fallback;

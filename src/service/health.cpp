@@ -356,8 +356,9 @@ void Health::judge(Instant now, const std::string& name, Service& service) {
         worst = worse_of(worst, check.status);
         is_ended |= check.is_ended;
         can_flap |= !check.rule.consul;
-        has_changed_check |=
-            std::exchange(check.judged, check.status) != check.status && check.rule.consul;
+        if (std::exchange(check.judged, check.status) == check.status) continue;
+        if (check.rule.consul) has_changed_check = true;
+        if (service.held_until) service.has_damped_change = true;
     }
     if (!is_ended) {
         service.ended_at.reset();
@@ -403,6 +404,13 @@ bool Health::is_held(Instant now, Service& service, bool is_good) {
     service.hold = is_again ? std::min(2 * service.hold, kFlapHoldMax) : kFlapHoldMin;
     service.held_until = now + service.hold;
     return true;
+}
+
+bool Health::take_damped_change() {
+    bool has_any = false;
+    for (auto& [name, service] : services_)
+        has_any |= std::exchange(service.has_damped_change, false);
+    return has_any;
 }
 
 // -- Time --
@@ -480,6 +488,10 @@ bool Health::suggests_absence(const Check& check) {
     const bool has_expired = check.rule.type == control::CheckType::ttl && check.due == kNever;
     const bool is_closed = check.is_port_closed && check.status == Status::critical;
     return check.is_ended || has_expired || is_closed || check.status == Status::starting;
+}
+
+bool Health::passes_now(const std::string& service) const {
+    return std::ranges::all_of(services_.at(service).checks, control::is_available, &Check::status);
 }
 
 bool Health::seems_to_run(const std::string& service) const {

@@ -143,6 +143,9 @@ public:
     void advance(Instant now);
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    /// True once after a check of a flapping service has got another status. Readers need that for
+    /// their last resort. It is no `Changed`, because it is neither logged nor stored.
+    [[nodiscard]] bool take_damped_change();
 
     /// Of a service that was added.
     [[nodiscard]] Status status_of(const std::string& service) const;
@@ -161,6 +164,8 @@ public:
     }
     /// A check has had no result since `distrust`.
     [[nodiscard]] bool is_distrusted(const std::string& service) const;
+    /// Its checks pass or warn now, even if it is still held as flapping.
+    [[nodiscard]] bool passes_now(const std::string& service) const;
     /// Each check has a result, and none suggests that the program is gone.
     [[nodiscard]] bool seems_to_run(const std::string& service) const;
     /// It has worked, and only timeouts of native checks speak against it. It may just be busy.
@@ -208,6 +213,7 @@ private:
         std::optional<Instant> released_at;  ///< When it was last allowed to pass again.
         std::optional<Instant> ended_at;
         Instant opening_until = kNever;  ///< kNever: it is not opening.
+        bool has_damped_change = false;
     };
 
     Check* find(const std::string& service, control::CheckType type, const std::string& name = {});

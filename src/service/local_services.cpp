@@ -638,6 +638,7 @@ Instant LocalServices::deadline() const {
 }
 
 LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durability) {
+    if (health_.take_damped_change()) ++version_;
     while (auto action = health_.poll()) {
         std::visit(
             Overloaded{
@@ -791,6 +792,15 @@ const std::string* LocalServices::worst_host_check() const {
     return worst;
 }
 
+bool LocalServices::may_work(const std::string& id) const {
+    if (worst_host_check() == nullptr)
+        return health_.passes_now(id) || health_.has_only_timed_out(id);
+    return health_.passes_now(id) && std::ranges::all_of(instances_, [&](const auto& each) {
+               return !each.second.registration.spec.is_host_check ||
+                      health_.passes_now(each.first);
+           });
+}
+
 Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::string& id) const {
     const auto found = instances_.find(id);
     if (found == instances_.end()) return no_instance(id);
@@ -841,8 +851,7 @@ PublishedStatuses LocalServices::statuses() const {
         if ((status == Status::critical || status == Status::flapping) &&
             health_.seems_to_run(id) && !lacks_role(id)) {
             statuses.failing.push_back(registration.number);
-            if (health_.has_only_timed_out(id) && !registration.spec.is_external &&
-                worst_host_check() == nullptr)
+            if (!registration.spec.is_external && may_work(id))
                 statuses.unconfirmed.push_back(registration.number);
         }
         // Any program may have opened that port, so readers prefer the other instances.

@@ -230,6 +230,8 @@ private:
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
     /// The id of the one with the worst status; null if all pass.
     [[nodiscard]] const std::string* worst_host_check() const;
+    /// Of one that is not available: only damping or timeouts keep it out.
+    [[nodiscard]] bool may_work(const std::string& id) const;
     /// Ends an input: passes on what the checks say, and stores what has changed.
     StoreNumber finish(Moment moment, storage::Durability durability = storage::Durability::lazy);
 

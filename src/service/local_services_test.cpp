@@ -91,6 +91,41 @@ struct LocalServicesTest : testing::Test {
     [[nodiscard]] Status status() const { return view().status; }
 };
 
+TEST_F(LocalServicesTest, an_instance_that_flaps_is_a_last_resort_only_while_it_passes) {
+    put("web", {"ttl"});
+    for (std::size_t round = 0; round < Health::kFlapsMax; ++round) {
+        report(Status::critical);
+        report(Status::passing);
+    }
+    for (const Status result :
+         {Status::critical, Status::warning, Status::critical, Status::passing}) {
+        const auto version = local->version();
+        report(result);
+        EXPECT_EQ(status(), Status::flapping);
+        EXPECT_GT(local->version(), version);
+        EXPECT_EQ(local->statuses().unconfirmed.size(), is_available(result) ? 1U : 0U);
+    }
+    take_out("web");
+    EXPECT_TRUE(local->statuses().unconfirmed.empty());
+}
+
+TEST_F(LocalServicesTest, a_flapping_check_of_the_host_leaves_a_last_resort_while_it_passes) {
+    put("web");
+    Registration disk_check = registration("disk", {"ttl"});
+    disk_check.spec.id.insert(0, control::kHostCheckPrefix);
+    disk_check.spec.is_host_check = true;
+    ASSERT_TRUE(local->put(moment, disk_check));
+    for (std::size_t round = 0; round < Health::kFlapsMax; ++round) {
+        ASSERT_TRUE(
+            local->report(moment, disk_check.spec.id, {.check = {}, .status = Status::critical}));
+        EXPECT_TRUE(local->statuses().unconfirmed.empty());
+        ASSERT_TRUE(
+            local->report(moment, disk_check.spec.id, {.check = {}, .status = Status::passing}));
+    }
+    EXPECT_EQ(status(), Status::flapping);
+    EXPECT_EQ(local->statuses().unconfirmed.size(), 1U);
+}
+
 TEST_F(LocalServicesTest, an_address_that_only_earlier_releases_accepted_outlives_the_daemon) {
     Registration wanted = registration("web");
     wanted.spec.address = "10.0.0.7:80";
