@@ -43,9 +43,15 @@ std::expected<Place, Code> overlay_of(const Source& source, const Name& name, st
     const Subject subject = subject_of(name, labels);
     if (auto place = in_its_overlay(subject); is_decided(place)) return place;
     auto in_zone = place_in_zone(source, subject, labels);
+    if (in_zone) return in_zone;
     const auto with_policy = subject_with_policy(name, labels);
-    if (in_zone || !with_policy) return in_zone;
-    return in_its_overlay(*with_policy);
+    auto place = with_policy ? in_its_overlay(*with_policy) : std::move(in_zone);
+    // In web.service.one, "one" is an overlay or a zone, even if this host has none of that name.
+    const bool has_other_form = subject.kind != Subject::Kind::parent ||
+                                (with_policy && with_policy->kind != Subject::Kind::parent);
+    if (place || has_other_form) return place;
+    const auto drawn = drawn_subject(name, labels);
+    return drawn ? in_its_overlay(*drawn) : place;
 }
 
 }  // namespace grapevine::dns

@@ -13,6 +13,11 @@ bool ends_with(NameView name, NameView end) {
     return end.size() <= name.size() && std::ranges::equal(end, name.last(end.size()));
 }
 
+bool has_own_ipv4(const control::ServiceLookup& lookup) {
+    const auto host = lookup.own_host();
+    return host && std::ranges::any_of(host->addresses, &Endpoint::is_v4);
+}
+
 }  // namespace
 
 bool Responder::is_this_host(const Endpoint& from) const {
@@ -100,7 +105,11 @@ std::optional<Code> Responder::resolve(Instant now, const Question& question, co
     } else if (records->all.empty()) {
         writer.add_soa(Section::authority, labels);
     }
-    add_shuffled(records->all, writer);
+    if (records->weight_sums.empty()) {
+        add_shuffled(records->all, writer);
+    } else {
+        add_drawn(*records, writer);
+    }
     return Code::no_error;
 }
 
@@ -221,7 +230,8 @@ Records* Responder::find(Instant now, const Place& place, const Question& questi
 std::optional<Records> Responder::make_records(const Place& place, Type type, Search& search) {
     if (place.service.empty()) return other_records(place.services->lookup(), place.subject, type);
     const InstanceRules rules{options_.is_only_passing,
-                              [&](const Name& name) { return follow(name, search); }};
+                              [&](const Name& name) { return follow(name, search); },
+                              place.subject.is_drawn && has_own_ipv4(place.services->lookup())};
     return service_records(place.services->find(place.service), *place.outlook, place.subject, type,
                            rules);
 }
@@ -262,6 +272,14 @@ void Responder::add_shuffled(std::vector<Record>& records, AnswerWriter& writer)
         if (drawn != next) std::swap(records[next], records[drawn]);
         if (!writer.add(records[next])) return;
     }
+}
+
+void Responder::add_drawn(const Records& records, AnswerWriter& writer) {
+    const std::vector<std::uint64_t>& sums = records.weight_sums;
+    const auto drawn = std::ranges::upper_bound(sums, random_.below(sums.back()));
+    // A resolver that kept the answer would send all its clients to this instance.
+    writer.forbid_caching();
+    writer.add(records.all[static_cast<std::size_t>(drawn - sums.begin())]);
 }
 
 }  // namespace grapevine::dns

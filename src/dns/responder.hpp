@@ -114,6 +114,7 @@ private:
     /// Of the host name of an instance.
     Addresses follow(const Name& name, Search& search);
     void add_shuffled(std::vector<Record>& records, AnswerWriter& writer);
+    void add_drawn(const Records& records, AnswerWriter& writer);
 
     Options options_;
     Source source_;

@@ -84,6 +84,63 @@ TEST_F(Dns, an_instance_in_doubt_is_left_out_unless_it_is_the_last_with_its_tag)
     EXPECT_EQ(found("primary.web.service.consul"), Texts{"10.0.0.2"});
 }
 
+TEST_F(Dns, the_name_one_draws_an_available_instance_by_weight) {
+    services->add("web", 1).weight = 1;
+    services->add("web", 1).weight = 2;
+    services->add("web", 2, "10.9.9.9").weight = 7;
+    services->add("web", 3).is_available = false;
+    services->add("web", 4).weight = 0;
+    std::map<Texts, int> counts;
+    for (int count = 0; count < 2000; ++count) ++counts[found("web.one.consul")];
+    EXPECT_NEAR(counts[{"10.0.0.1"}], 600, 100);  // Five standard deviations.
+    EXPECT_NEAR(counts[{"10.9.9.9"}], 1400, 100);
+    EXPECT_EQ(counts.size(), 2U);
+    EXPECT_EQ(found("web.one.consul", Type::srv).size(), 1U);
+}
+
+TEST_F(Dns, the_addresses_of_a_host_name_share_the_weight_of_their_instance) {
+    services->add("web", 1);
+    services->add("web", 2, "db.example");
+    EXPECT_TRUE(waits("web.one.consul"));
+    finish("db.example", Texts{"aaaa", "bbbb", "cccc"});
+    std::map<Texts, int> counts;
+    for (int count = 0; count < 1600; ++count) ++counts[found("web.one.consul")];
+    EXPECT_NEAR(counts[{"10.0.0.1"}], 800, 100);
+    EXPECT_EQ(counts.size(), 4U);
+}
+
+TEST_F(Dns, the_word_one_keeps_its_meaning_in_the_other_forms) {
+    services->add("web", 1).tags = {"one", "blue"};
+    services->add("web", 2).tags = {"one"};
+    for (const char* name : {"one", "all", "service"}) services->add(name, 1).weight = 0;
+    for (const char* name : {"one.web.service.consul", "one.web.all.consul"})
+        EXPECT_EQ(found(name).size(), 2U) << name;
+    for (const char* name : {"blue.web.one.consul", "blue.web.one.prod.consul", "one.one.consul",
+                             "one.service.consul", "all.one.consul", "service.one.consul"})
+        EXPECT_EQ(found(name), Texts{"10.0.0.1"}) << name;
+    for (const char* name : {"one.consul", "one.prod.consul", "red.web.one.consul"})
+        EXPECT_EQ(found(name), Texts()) << name;
+    for (const char* name : {"web.service.one.consul", "web.all.one.consul", "_web._tcp.one.consul",
+                             "db.one.consul", "web.one.test.consul"})
+        EXPECT_EQ(ask(name).code, Code::no_such_name) << name;
+}
+
+TEST_F(Dns, the_name_one_has_no_ipv6_address_if_only_ipv4_reaches_all_instances) {
+    const auto has_ipv6 = [&] { return !found("web.one.consul", Type::aaaa).empty(); };
+    services->add_host(1);
+    services->add_host(2).addresses.push_back(parse_address("fd00::2").value());
+    services->add("web", 2);
+    EXPECT_TRUE(has_ipv6());
+    services->add("web", 3);
+    EXPECT_FALSE(has_ipv6());
+    services->add("web", 4, "fd00::4");
+    EXPECT_TRUE(has_ipv6()) << "an instance has only IPv6";
+    services->instances.pop_back();
+    services->add_host(1).addresses = {parse_address("fd00::1").value()};
+    services->touch("web");
+    EXPECT_TRUE(has_ipv6()) << "this host has only IPv6";
+}
+
 TEST_F(Dns, a_tag_selects_instances) {
     services->add("web", 1).tags = {"V1.2"};
     services->add("web", 2);

@@ -118,6 +118,10 @@ private:
     Records records_;
 };
 
+bool needs_addresses(Type type) {
+    return Collector::is_address(type) || type == Type::any || type == Type::srv;
+}
+
 /// The addresses that instances have from their hosts, copied side by side. Rows and hosts are
 /// scattered over the heap. In loops as short as these, the processor fetches many of them at once.
 class HostAddressesOfRows {
@@ -189,6 +193,66 @@ std::set<std::string> tags_meant(const control::ServiceRows& rows, const std::st
     return exact.empty() ? alike : exact;
 }
 
+/// The first `end` labels of `name` are [[TAG.]NAME.]WORD.
+Subject subject_before_word(NameView name, std::size_t end, std::size_t domain_labels) {
+    Subject subject{.kind = end == 1 ? Kind::parent : Kind::service,
+                    .overlay = to_text(name.first(name.size() - domain_labels).subspan(end)),
+                    .suffix = name.subspan(end)};
+    if (end > 1) read_service(name.first(end - 1), subject);
+    return subject;
+}
+
+void add_instance(Collector& records, const control::ServiceRow& row, NameView suffix, Type type,
+                  const InstanceRules& rules) {
+    auto location = locate(row, suffix, type == Type::srv);
+    if (!location) return;
+    if (location->is_host_name && needs_addresses(type)) {
+        Addresses found = rules.addresses_of(location->name);
+        location->addresses = std::move(found.all);
+        // An SRV record is complete without the addresses of its target.
+        if (type != Type::srv) records.add(found.doubt);
+    }
+    records.add(location->addresses, row.instance.metadata);
+    if (type != Type::srv) return;
+    Record record = service_record(weight_of(row), static_cast<std::uint16_t>(row.instance.port),
+                                   location->name);
+    record.addresses = std::move(location->addresses);
+    records.add(std::move(record));
+}
+
+/// The records among which an answer draws. Those of one instance share its weight.
+Records weighted_records(const std::vector<const control::ServiceRow*>& rows, NameView suffix,
+                         Type type, const InstanceRules& rules) {
+    // An instance with the weight 0 gets 1 on this scale, so it is in effect a last resort.
+    constexpr std::uint64_t kScale = 1U << 24U;
+    const Type collected = Collector::is_address(type) ? Type::any : type;
+    Records records;
+    std::uint64_t sum = 0;
+    bool all_have_ipv4 = true;
+    bool all_have_type = true;
+    for (const control::ServiceRow* row : rows) {
+        Collector collector(collected);
+        add_instance(collector, *row, suffix, collected, rules);
+        Records own = collector.take();
+        records.has_addresses |= own.has_addresses;
+        records.doubt = std::max(records.doubt, own.doubt);
+        if (own.all.empty()) continue;
+        all_have_ipv4 &= std::ranges::count(own.all, Type::a, &Record::type) > 0;
+        if (type != collected)
+            std::erase_if(own.all, [type](const Record& each) { return each.type != type; });
+        all_have_type &= !own.all.empty();
+        for (Record& record : own.all) {
+            sum += std::max<std::uint64_t>(weight_of(*row) * kScale / own.all.size(), 1);
+            records.weight_sums.push_back(sum);
+            records.all.push_back(std::move(record));
+        }
+    }
+    // Clients prefer IPv6, so the few instances that have it would get all requests.
+    if (type == Type::aaaa && !all_have_type && all_have_ipv4 && rules.has_own_ipv4)
+        return {.has_addresses = true, .doubt = records.doubt};
+    return records;
+}
+
 }  // namespace
 
 std::vector<const control::ServiceRow*> rows_with_tag(const control::ServiceRows& rows,
@@ -256,49 +320,40 @@ std::optional<Subject> subject_with_policy(NameView name, std::size_t domain_lab
     while (end > 0 && own[end - 1] != "query" && own[end - 1] != "all") --end;
     if (end == 0) return std::nullopt;
     using enum control::Policy::Kind;
-    Subject subject{.kind = end == 1 ? Kind::parent : Kind::service,
-                    .overlay = to_text(own.subspan(end)),
-                    .suffix = name.subspan(end),
-                    .policy = control::Policy{own[end - 1] == "query" ? near : all}};
-    if (end > 1) read_service(own.first(end - 1), subject);
+    Subject subject = subject_before_word(name, end, domain_labels);
+    subject.policy = control::Policy{own[end - 1] == "query" ? near : all};
+    return subject;
+}
+
+std::optional<Subject> drawn_subject(NameView name, std::size_t domain_labels) {
+    std::size_t end = name.size() - domain_labels;
+    while (end > 0 && name[end - 1] != "one") --end;
+    if (end == 0) return std::nullopt;
+    Subject subject = subject_before_word(name, end, domain_labels);
+    subject.is_drawn = true;
     return subject;
 }
 
 Records service_records(const control::ServiceView& service, const control::Outlook& outlook,
                         const Subject& subject, Type type, const InstanceRules& rules) {
-    const bool needs_addresses =
-        Collector::is_address(type) || type == Type::any || type == Type::srv;
     auto wanted = rows_with_tag(service.list->rows(), subject.tag);
     std::erase_if(wanted, [&](const control::ServiceRow* row) {
         return rules.is_only_passing && row->instance.status == control::ServiceStatus::warning;
     });
     const control::Choice choice(outlook, subject.policy.value_or(outlook.policy),
                                  std::move(wanted));
-    Collector records(type);
     const std::vector<const control::ServiceRow*> used = choice.used();
-    if (needs_addresses) records.expect(used.size());
+    if (subject.is_drawn && needs_addresses(type))
+        return weighted_records(used, subject.suffix, type, rules);
+    Collector records(type);
+    if (needs_addresses(type)) records.expect(used.size());
     const HostAddressesOfRows of_hosts(used);
     for (std::size_t at = 0; at < used.size(); ++at) {
         if (Collector::is_address(type) && !of_hosts.of(at).empty()) {
             records.add_best_of(of_hosts.of(at));
-            continue;
+        } else {
+            add_instance(records, *used[at], subject.suffix, type, rules);
         }
-        const control::ServiceRow* const row = used[at];
-        const control::ServiceInstance& instance = row->instance;
-        auto location = locate(*row, subject.suffix, type == Type::srv);
-        if (!location) continue;
-        if (location->is_host_name && needs_addresses) {
-            Addresses found = rules.addresses_of(location->name);
-            location->addresses = std::move(found.all);
-            // An SRV record is complete without the addresses of its target.
-            if (type != Type::srv) records.add(found.doubt);
-        }
-        records.add(location->addresses, instance.metadata);
-        if (type != Type::srv) continue;
-        Record record = service_record(weight_of(*row), static_cast<std::uint16_t>(instance.port),
-                                       location->name);
-        record.addresses = std::move(location->addresses);
-        records.add(std::move(record));
     }
     return records.take();
 }

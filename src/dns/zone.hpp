@@ -28,6 +28,7 @@ struct Subject {
         address,  ///< HEX.addr: the target of an instance with an address of its own
     };
     Kind kind = Kind::parent;
+    bool is_drawn = false;  ///< [TAG.]NAME.one: each answer has one instance, drawn by weight.
     std::string label{};    ///< As it is spelled in the name, like the tag.
     std::string tag{};      ///< Empty: any.
     std::string overlay{};  ///< Stands between these forms and the domain. Empty: the default.
@@ -47,6 +48,8 @@ struct Subject {
 [[nodiscard]] Subject subject_of(NameView name, std::size_t domain_labels);
 /// The same for [TAG.]NAME.query and [TAG.]NAME.all. Nothing if it has neither word.
 [[nodiscard]] std::optional<Subject> subject_with_policy(NameView name, std::size_t domain_labels);
+/// The same for [TAG.]NAME.one.
+[[nodiscard]] std::optional<Subject> drawn_subject(NameView name, std::size_t domain_labels);
 
 /// Chooses among the services that have the `dns_label` of `label`. An exact match wins, then a
 /// match that ignores case. A single service always fits. Null if the choice is ambiguous.
@@ -63,9 +66,11 @@ struct Subject {
 [[nodiscard]] std::optional<std::string> address_bytes(const Endpoint& address);
 
 struct Records {
-    std::vector<Record> all{};   ///< Each once.
+    std::vector<Record> all{};   ///< Each once, unless they have weights.
     bool has_addresses = false;  ///< Of any family, also one that was not asked for.
     Doubt doubt = Doubt::none;
+    /// If an answer has only one of them: the weight of each plus those of all before it.
+    std::vector<std::uint64_t> weight_sums{};
 };
 
 /// Which instances count, and where they are.
@@ -74,6 +79,7 @@ struct InstanceRules {
     /// For an instance whose address is a host name. A name with a CNAME record could have no SRV
     /// record (RFC 1034, section 3.6.2), so answers have the addresses of that name instead.
     std::function<Addresses(const Name&)> addresses_of;
+    bool has_own_ipv4 = false;  ///< This host has such an address. Only for a drawn subject.
 };
 
 /// A service exists even if no instance is available, or has the tag.
