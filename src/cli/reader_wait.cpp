@@ -113,6 +113,19 @@ Attempt<void> check_confirmed(const Attempt<json::value>& tried, const Console& 
                 "if such a host is off, run 'grapevine retire HOST'");
 }
 
+bool has_no_usable_instance(Connection connection, const Console& console,
+                            const std::string& name) {
+    connection.timeout_seconds = std::min(connection.timeout_seconds, kAwakeSeconds);
+    Remote remote(connection, console);
+    const auto is_empty = [&](const std::string& query) {
+        const auto answer = remote.get(service_path(name) + query);
+        return answer && items_at(*answer, "instances").empty();
+    };
+    // The agreed list has the instances that only this host avoids, and reading it starts no
+    // probes. A template can fail open although its service does not.
+    return is_empty("?policy=none&limit=1") && is_empty("?policy=all&fail_open=1&limit=1");
+}
+
 void await_all_readers(std::vector<AwaitedList>& lists, const Console& console,
                        std::int64_t wait_ms, Progress progress) {
     constexpr std::size_t kAtOnce = 16;  // Half of the queries that a daemon has open.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "cli/json.hpp"
 #include "cli/remote.hpp"
 
 // Waiting until the readers of services have a list.
@@ -32,6 +33,12 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
 /// Names the readers of such an answer that do not have the list. Warns of the hosts whose
 /// readers are not known, and for which the daemon has not waited.
 Attempt<void> check_confirmed(const Attempt<json::value>& tried, const Console& console);
+
+/// For a stop, after its instance is out: whether the service has no instance left in any tier,
+/// zone or reserve, so that a wait for its readers would only prolong the outage. False if the
+/// daemon does not answer that at once.
+[[nodiscard]] bool has_no_usable_instance(Connection connection, const Console& console,
+                                          const std::string& name);
 
 struct AwaitedList {
     Connection connection;

@@ -247,7 +247,11 @@ void Keeper::stop(const std::string& id, control::ServiceOwner owner, Reply<void
     const auto stopped = registry_.local().stop(moment(), id, owner);
     if (!stopped) return reply(std::unexpected(with_hint(stopped.error(), id)));
     advance();
-    when_stored([reply = std::move(reply)] { reply({}); });
+    // The caller reads the list next, to see whether another instance is left. The stop holds even
+    // if it cannot be stored or published.
+    commands_.push_back({last_storing_, registry_.local().version(),
+                         [reply = std::move(reply)](const Outcome<void>&) { reply({}); }});
+    advance();
 }
 
 void Keeper::maintain(const std::string& id, std::optional<control::Maintenance> wanted,

@@ -40,9 +40,10 @@ def expect(condition, claim):
     check(until(condition), claim)
 
 
-def spawn(overlay, host, *arguments):
+def spawn(overlay, host, *arguments, stderr=None):
     process = subprocess.Popen([BINARY, *map(str, arguments)], preexec_fn=end_with_parent,
-                               env=environment(GRAPEVINE_URL=f"unix:{host.state}/api.sock"))
+                               env=environment(GRAPEVINE_URL=f"unix:{host.state}/api.sock"),
+                               stderr=stderr)
     overlay.callback(process.wait, PATIENCE)
     overlay.callback(process.kill)
     return process
@@ -264,6 +265,35 @@ def test_a_program_gets_its_signal_after_the_reload_and_stays_out_over_a_restart
         Program(overlay, one, "new", 81)
         check(until(lambda: two.ports("web") == [81, 82]), "its successor is listed",
               one.local_services())
+
+
+def test_the_stop_of_the_only_instance_waits_for_no_reader() -> None:
+    with Overlay() as overlay:
+        one, two = overlay.add("one"), overlay.add("two")
+        program = Program(overlay, one, "only", 81)
+        process = renderer(overlay, two)
+        await_renderer(one)
+        process.send_signal(signal.SIGSTOP)
+        answer = json.loads(one.ok("service", "stop", "web-81", "--json"))
+        check(answer == {"name": "web", "is_confirmed": False, "readers": []},
+              "the stop succeeds, and claims no confirmation", answer)
+        program.end()
+        runner = spawn(overlay, one, "service", "run", "web", "--port", 81, "--", "sleep", 600,
+                       stderr=subprocess.PIPE)
+        expect(lambda: one.ports("web") == [81], "its successor is listed")
+        runner.terminate()
+        said = runner.communicate(timeout=PATIENCE)[1]
+        check(b"stopping anyway" not in said, "`service run` has not waited in vain", said)
+
+        Program(overlay, one, "third", 81)
+        two.register("web", 82, "--ttl", "1h")
+        for status in ("passing", "critical"):  # A template can fail open.
+            two.ok("service", "report", "web", "--status", status)
+            expect(lambda: any(each["port"] == 82 for each in
+                               one.get(f"/services/web?status={status}")["instances"]),
+                   f"another instance is {status}")
+            code, _, err = readers(one, "stop", "web", "--for", "1s")
+            check(code == TIMED_OUT, "then the stop waits", err)
 
 
 def test_two_versions_run_beside_each_other_and_their_name_means_both():

@@ -50,6 +50,11 @@ std::string awaited_table(json::value answer, const Paint& paint) {
     return readers_table(answer, paint) + rest;
 }
 
+std::string unawaited_page(const json::value& answer, const Paint& /*paint*/) {
+    return fmt::format("'{}' has no other usable instance, so its readers were not asked\n",
+                       safe_text(text_at(answer, "name")));
+}
+
 struct ServiceReaders : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -80,6 +85,13 @@ struct ServiceStop : OverlayCommand {
         if (*if_awake) GV_TRY_VOID(check_awake(connection, console));
         const std::string meant = GV_TRY(id_in_unit(remote, console, *id, *unit));
         GV_TRY(remote.send_bytes("PUT", service_path(meant) + "/stopping"));
+        const auto own = remote.get("/local-services/" + percent_encoded(meant));
+        const std::string name = own ? text_at(value_at(*own, "service"), "name") : "";
+        if (own && has_no_usable_instance(connection, console, name)) {
+            return print(
+                json::object{{"name", name}, {"is_confirmed", false}, {"readers", json::array()}},
+                unawaited_page);
+        }
         const json::value answer =
             GV_TRY(await_readers(connection, console, meant, {.is_drain = true}, wait_ms));
         GV_TRY_VOID(print(answer, awaited_table));
@@ -337,7 +349,8 @@ names that reader, and the exit code is 5.)");
                             R"(Examples:
   grapevine service stop web && kill "$PID"
 
-It is out of all lists until its process ends or it is registered again. No signal is sent.)");
+It is out of all lists until its process ends or it is registered again. No signal is sent.
+If the service has no other usable instance, the command does not wait.)");
     family.add<ServiceReaders>("readers", "Show who uses a service.", R"(Examples:
   grapevine service readers web
 

@@ -260,7 +260,8 @@ struct ServiceRun : OverlayCommand {
         this,
         "--drain",
         "On SIGTERM: how long requests may still arrive before the program gets it. "
-        "Default: until the readers of the service have let go, from 1s to 30s.",
+        "Default: until the readers of the service have let go, from 1s to 30s; "
+        "no time if it has no other usable instance.",
         {.min = "0s"}};
 
     Attempt<void> run() override {
@@ -348,7 +349,9 @@ private:
         Attempt<void> done = check_awake(named, console);
         if (done) done = prefer_socket(asked);
         if (done) done = registration.stop(asked);
-        if (done && !drain.is_given()) {
+        const bool may_ask = done && !drain.is_given();
+        is_last_ = may_ask && has_no_usable_instance(named, console, *name);
+        if (may_ask && !is_last_) {
             done = check_confirmed(
                 await_readers(named, console, *name, {.is_drain = true}, kDrainMaxMs, stop),
                 console);
@@ -380,7 +383,7 @@ private:
             } else if (number != 0 && number != SIGCHLD) {
                 child.signal(number);
             }
-            const bool is_due = has_let_go_ && ending_at && clock.now() >= *ending_at;
+            const bool is_due = has_let_go_ && ending_at && (is_last_ || clock.now() >= *ending_at);
             if (is_due && ending_signal_ != 0) child.signal(std::exchange(ending_signal_, 0));
             if (is_drained_.exchange(false) && !ending_at) {
                 is_asked_to_end_ = true;
@@ -392,6 +395,7 @@ private:
     int ending_signal_ = 0;
     bool is_asked_to_end_ = false;
     std::atomic<bool> has_let_go_ = false;
+    std::atomic<bool> is_last_ = false;  ///< Callers have no other instance to change to.
     std::atomic<bool> is_drained_ = false;
 };
 
