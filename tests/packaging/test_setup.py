@@ -45,7 +45,7 @@ FETCH = f"curl -s http://{WEB}:8080/"
 ASK_DAEMON = f"dig @127.0.0.1 -p 8600 +short +tries=1 {WEB}"
 OUR_FILES = r"grapevine\.conf|grapevine-dns|grapevine-names"
 DROP_IN = "/etc/systemd/resolved.conf.d/grapevine.conf"
-INSTALL = "dpkg --force-unsafe-io --install /root/grapevine_*.deb"
+INSTALL = "dpkg --force-unsafe-io --install ~/grapevine_*.deb"
 LOOKUPS = "tests/packaging/lookups.py"
 RELEASE_0_5_0 = "144d9d72"
 RESOURCES = contextlib.ExitStack()
