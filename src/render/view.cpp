@@ -49,6 +49,7 @@ json::object instance_row(const json::value& instance) {
 }  // namespace
 
 bool Change::is_shift() const {
+    if (was_choice_empty && value_at(after, "is_available") == true) return true;
     const auto is_from = [](const json::value& avoided, const json::value& used) {
         return value_at(avoided, "status") == kAvoided && value_at(used, "is_available") == true;
     };
@@ -158,9 +159,11 @@ void View::put_choice(const Choice& choice, const json::value& answer) {
     Outcome<Table> before = std::exchange(known->second, std::move(after));
     if (is_first) return;
     if (!before) return changes_.push_back({Kind::service, {}, {}, {}, choice});
+    const bool was_empty = std::ranges::none_of(
+        *before, [](const auto& each) { return value_at(each.second, "is_available") == true; });
     for (const auto& [id, row] : *known->second) {
         const json::value& old = (*before)[id];
-        if (old != row) changes_.push_back({Kind::service, old, row, {}, choice});
+        if (old != row) changes_.push_back({Kind::service, old, row, {}, choice, was_empty});
         before->erase(id);
     }
     for (const auto& [id, row] : *before) changes_.push_back({Kind::service, row, {}, {}, choice});

@@ -17,8 +17,9 @@ struct Change {
     json::value after;
     std::string record_key;  ///< Not empty: only this key of the member's record has changed.
     std::optional<Choice> choice{};  ///< Present: only lists with this choice have changed.
+    bool was_choice_empty = false;
 
-    /// This host begins or ceases to avoid the instance.
+    /// This host begins or ceases to avoid the instance, or has one to use after it had none.
     [[nodiscard]] bool is_shift() const;
     /// It is of a key or a record, which the command of a group or handler may have written.
     [[nodiscard]] bool is_write() const { return kind == Kind::keys || !record_key.empty(); }

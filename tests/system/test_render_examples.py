@@ -143,6 +143,30 @@ class Examples(RenderTest):
         self.expect_canary(10, 20)
         self.assertEqual(haproxy_worker(render), worker)
 
+    def test_haproxy_drops_the_last_instance_although_its_port_is_open(self) -> None:
+        render = self.haproxy_example()
+        self.backend("only")
+        render.run("--once")
+        self.start_haproxy(render)
+        self.ask("DELETE", "/services/only")
+        render.run("--once")
+        self.assertIn("503", self.get())
+        self.register("only", 1)
+        render.run("--once")
+        self.assertEqual(self.get(), "only 7\n")
+
+    def test_nginx_drops_the_last_instance_although_its_port_is_open(self) -> None:
+        render = self.renderer("")
+        nginx, config = self.nginx_example(render)
+        render.write("render.toml", config)
+        render.write("odd.conf", "return 200 odd;")
+        render.spawn(*nginx, log="nginx.log")
+        render.wait(lambda: self.get("/odd") == "odd")
+        self.backend("only")
+        render.start().wait(lambda: self.get() == "only 7\n")
+        self.ask("DELETE", "/services/only")
+        render.wait(lambda: "502" in self.get())
+
     def test_nginx_follows_weights(self):
         render = self.renderer("")
         nginx, config = self.nginx_example(render)

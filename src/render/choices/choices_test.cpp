@@ -75,6 +75,20 @@ TEST_F(Choices, a_failover_skips_the_default_quiet_time_and_another_change_does_
     EXPECT_EQ(host.text(), "bc");
 }
 
+TEST_F(Choices, the_first_instance_after_none_skips_the_default_quiet_time_and_interval) {
+    file().reads.front().minimum = 0;
+    host.config.groups.front().timing.interval = 5s;
+    start();
+    run(1min);
+    remove("a");
+    remove("b");
+    run(2500ms);
+    EXPECT_EQ(host.text(), "");
+    set_web("b");
+    run(200ms);
+    EXPECT_EQ(host.text(), "b");
+}
+
 TEST_F(Choices, a_drain_is_confirmed_only_when_the_file_has_the_new_choice) {
     host.avoided = {"b"};
     host.choice_time = 3s;
