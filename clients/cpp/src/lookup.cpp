@@ -9,6 +9,13 @@ using namespace detail;
 namespace {
 
 constexpr std::chrono::seconds kListWait(1);  // Then a lookup takes the saved list.
+constexpr std::chrono::seconds kRestartWait(4);
+
+/// All lookups of a process share one wait for a daemon that may be restarting.
+Clock::time_point end_of_restart_wait(Clock::time_point begun) {
+    static const Clock::time_point kEnd = begun + kRestartWait;
+    return kEnd;
+}
 
 struct LookupPart : Part {
     std::map<std::string, Instance> available;  // By HOST_ID/ID; also those that this host avoids.
@@ -18,6 +25,8 @@ struct LookupPart : Part {
     std::optional<SavedList> saved;
     Clock::time_point load_at = after(kListWait);
     bool may_load = true;  // It has had no list, and has not looked for the saved one.
+    bool is_held = false;  // Nobody has followed the saved list, so `load_at` was postponed.
+    Clock::time_point hold_limit;  // It leaves the caller half of its time.
 
     std::string take(const std::string& type, Json item) override {
         if (type != "instances") return "";
@@ -30,9 +39,22 @@ struct LookupPart : Part {
         may_load = false;
         report(lock, try_saving([&] { saved->erase(); }));
     }
+    void mark_saved_list() override {
+        Lock lock(mutex);
+        if (listed_in != 0) report(lock, try_saving([&] { saved->mark_followed(); }));
+    }
+    bool is_load_due() const {
+        return may_load && ((session->is_unreachable && !is_held) || Clock::now() >= load_at);
+    }
     /// Takes the saved list, if the daemon has had its chance.
     void load_if_due(Lock& lock) {
-        if (!may_load || is_ended || !(session->is_unreachable || Clock::now() >= load_at)) return;
+        if (is_ended || !is_load_due()) return;
+        report(lock, try_saving([&] {
+                   if (is_held || !saved->is_unfollowed()) return;
+                   is_held = true;
+                   load_at = std::min(hold_limit, end_of_restart_wait(load_at - kListWait));
+               }));
+        if (!is_load_due()) return;
         may_load = false;
         changed.notify_all();
         report(lock, try_saving([&] {
@@ -41,10 +63,12 @@ struct LookupPart : Part {
     }
     /// Like `wait`, but it takes the saved list meanwhile.
     void wait_or_load(Lock& lock, const Deadline& deadline, const std::function<bool()>& is_done) {
-        if (may_load) {
+        while (may_load) {
+            const bool was_held = is_held;
             wait(lock, {std::min(deadline.at, load_at), deadline.stop},
-                 [&] { return !may_load || session->is_unreachable || is_done(); });
+                 [&] { return !may_load || is_load_due() || is_done(); });
             load_if_due(lock);
+            if (is_held == was_held) break;
         }
         wait(lock, deadline, is_done);
     }
@@ -146,6 +170,7 @@ Lookup Client::lookup(const std::string& name, const Strings& tags) {
         part->session = std::static_pointer_cast<Session>(resource_);
         part->saved.emplace(session.http.options, key);
         part->load_at = load_at;
+        part->hold_limit = after(deadline.left() / 2);
         return part;
     };
     const auto share = std::make_shared<LookupShare>();
@@ -160,7 +185,8 @@ Lookup Client::lookup(const std::string& name, const Strings& tags) {
     const auto has_list = [&] { return share->part->version > 0; };
     if (share->await({Clock::now()}, has_list)) return made;
     session.start(deadline);
-    share->await(deadline, [&] { return has_list() || session.stream == 0; });
+    const auto is_held = [&] { return share->part->may_load && share->part->is_held; };
+    share->await(deadline, [&] { return has_list() || (session.stream == 0 && !is_held()); });
     return made;
 }
 

@@ -55,6 +55,20 @@ public:
         if (!has_folder() || utimensat(AT_FDCWD, path().c_str(), nullptr, 0) != 0) write();
     }
 
+    /// Says that a process has followed the list until the daemon went.
+    void mark_followed() const {
+        if (instances_.empty() || !has_folder()) return;
+        const std::string mark = mark_path();
+        const int descriptor = open(mark.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        if (descriptor < 0 || close(descriptor) != 0) throw_errno(mark);
+    }
+
+    /// Whether there is a list that may have missed changes.
+    bool is_unfollowed() const {
+        if (!has_folder() || !std::filesystem::exists(path()) || is_old(path())) return false;
+        return !std::filesystem::exists(mark_path()) || is_old(mark_path(), kMarkAgeMax);
+    }
+
     void erase() {
         touch_at = Clock::time_point::max();
         instances_.clear();
@@ -69,6 +83,7 @@ private:
     static constexpr std::size_t kBytesMax = 16 << 20, kHashDigits = 32;
     static constexpr const char* kDigits = "0123456789abcdef";
     static constexpr std::chrono::minutes kAgeMax{60}, kTouchInterval{1};
+    static constexpr std::chrono::seconds kMarkAgeMax{5};
 
     static Path find_folder() {
         std::string given = variable("GRAPEVINE_LISTS");
@@ -81,10 +96,10 @@ private:
         return !it["id"].text().empty() && !it["address"].text().empty() && it["port"] &&
                it["weight"].number() > 0;
     }
-    static bool is_old(const Path& file) {
+    static bool is_old(const Path& file, std::chrono::seconds age_max = kAgeMax) {
         struct stat status{};
         return lstat(file.c_str(), &status) == 0 &&
-               std::chrono::seconds(time(nullptr) - status.st_mtime) >= kAgeMax;
+               std::chrono::seconds(time(nullptr) - status.st_mtime) >= age_max;
     }
     [[noreturn]] static void throw_errno(const std::string& path) {
         throw std::system_error(errno, std::generic_category(), path);
@@ -131,6 +146,8 @@ private:
         const Strings facts{"cpp", o.url, o.state, o.overlay, token, wanted_};
         return folder_ / (hash(json::serialize(to_json(facts))) + ".json");
     }
+
+    std::string mark_path() const { return path().string() + ".followed"; }
 
     void write() {
         touch_at = after(kTouchInterval);

@@ -301,7 +301,7 @@ std::string Session::put(Lock& lock, std::uint64_t name) {
     } catch (const Refused& e) {
         const bool is_session_lost = e.status == 404 && e.field != "path";
         if (is_session_lost || e.status == 401 || e.status == 429 || e.status >= 500) throw;
-        erase_saved_lists(lock, {name});
+        for_lookups(lock, {name}, &Part::erase_saved_list);
         if (!slots_.contains(name)) return e.what();
         if (Part* part = find()) part->end(&e);
         const bool has_caller = slots_.at(name).waiters > 0;
@@ -327,7 +327,8 @@ void Session::erase(Lock& lock, std::uint64_t name) {
     forget(name);
 }
 
-void Session::erase_saved_lists(Lock& lock, const std::vector<std::uint64_t>& of) {
+void Session::for_lookups(Lock& lock, const std::vector<std::uint64_t>& of,
+                          void (Part::*action)()) {
     std::vector<std::shared_ptr<Part>> lookups;
     for (const std::uint64_t name : of) {
         const auto found = slots_.find(name);
@@ -336,7 +337,7 @@ void Session::erase_saved_lists(Lock& lock, const std::vector<std::uint64_t>& of
     }
     if (lookups.empty()) return;
     lock.unlock();
-    for (const auto& each : lookups) each->erase_saved_list();
+    for (const auto& each : lookups) (*each.*action)();
     lookups.clear();
     lock.lock();
 }
@@ -389,7 +390,8 @@ void Session::read() {
         }
         pause = pause_after(failures_ - 1);
         const bool is_new = std::exchange(reported, failure_) != failure_ || failures_ == 1;
-        if (denial_ && denial_->status != 400) erase_saved_lists(lock, names());
+        if (denial_ && denial_->status != 400) for_lookups(lock, names(), &Part::erase_saved_list);
+        if (is_unreachable && !is_ended) for_lookups(lock, names(), &Part::mark_saved_list);
         lock.unlock();
         if (is_new && !is_ended) http.report(reported);
     }

@@ -56,6 +56,7 @@ struct Part : Resource {
     /// Returns a failure for the log, or nothing.
     virtual std::string take(const std::string& type, Json item) = 0;
     virtual void erase_saved_list() {}  ///< After a refusal. It runs without any mutex.
+    virtual void mark_saved_list() {}   ///< While the daemon is away. It runs without any mutex.
 
     std::shared_ptr<Session> session;
     std::string route;
@@ -128,7 +129,7 @@ private:
     std::string put(Lock& lock,
                     std::uint64_t name);  ///< Returns a refusal for the log, or nothing.
     void erase(Lock& lock, std::uint64_t name);
-    void erase_saved_lists(Lock& lock, const std::vector<std::uint64_t>& of);
+    void for_lookups(Lock& lock, const std::vector<std::uint64_t>& of, void (Part::*action)());
     void drop(const std::exception& error);
 
     void write();

@@ -1,15 +1,20 @@
 use crate::balancer::{by_weight, Attempts, Balancer};
 use crate::error::{unavailable, CallError, Error, Result};
+use crate::monitor::lock;
 use crate::part::{new_part, until_closed, Handle, Kind, Part};
 use crate::{deadline::Deadline, link::SharedLookup, saved_list::SavedList, Client, Instance};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 const LIST_WAIT: Duration = Duration::from_secs(1); // Then a lookup takes the saved list.
+const RESTART_WAIT: Duration = Duration::from_secs(4);
+
+/// All lookups of a process share one wait for a daemon that may be restarting.
+static RESTART_DEADLINE: Mutex<Option<Deadline>> = Mutex::new(None);
 
 /// A copy of the chosen instances of a service. Pickers return `None` if it is empty.
 ///
@@ -29,6 +34,9 @@ pub struct Instances {
     reported_outage: Option<(u64, u64)>,
     saved: SavedList,
     load_at: Option<Deadline>, // `None` once it has had a list, or has looked for the saved one.
+    hold_limit: Deadline,
+    is_held: bool, // Nobody has followed the saved list, so `load_at` was postponed.
+    is_from_daemon: bool,
 }
 
 type Locked<'a> = MutexGuard<'a, Part<Instances>>;
@@ -49,19 +57,37 @@ impl Kind for Instances {
         self.saved.erase();
     }
 
+    fn unreachable(&self) {
+        if self.is_from_daemon {
+            self.saved.mark_followed();
+        }
+    }
+
     fn take(&mut self, item: &Value) -> Result<()> {
         if item["type"] == "instances" {
             self.apply(item)?;
             self.saved.save(item);
+            self.is_from_daemon = true;
         }
         Ok(())
     }
 }
 
 impl Instances {
-    fn new(wanted: Value, saved: SavedList, load_at: Deadline) -> Self {
+    fn new(wanted: Value, saved: SavedList, load_at: Deadline, hold_limit: Deadline) -> Self {
         let (available, balancer, load_at) = (BTreeMap::new(), Balancer::default(), Some(load_at));
-        Self { wanted, available, balancer, version: 0, reported_outage: None, saved, load_at }
+        Self {
+            wanted,
+            available,
+            balancer,
+            version: 0,
+            reported_outage: None,
+            saved,
+            load_at,
+            hold_limit,
+            is_held: false,
+            is_from_daemon: false,
+        }
     }
 
     fn apply(&mut self, item: &Value) -> Result<()> {
@@ -78,10 +104,23 @@ impl Instances {
 }
 
 impl Part<Instances> {
+    fn is_load_due(&self) -> bool {
+        let is_early = self.is_unreachable && !self.kind.is_held;
+        matches!(self.kind.load_at, Some(at) if is_early || at.is_over())
+    }
+
+    fn expects_list(&self) -> bool {
+        self.has_stream || (self.kind.is_held && self.kind.load_at.is_some())
+    }
+
     /// Takes the saved list, if the daemon has had its chance.
     fn load_if_due(&mut self) {
-        let is_due = matches!(self.kind.load_at, Some(at) if self.is_unreachable || at.is_over());
-        if is_due && self.error.is_none() {
+        if self.is_load_due() && !self.kind.is_held && self.kind.saved.is_unfollowed() {
+            let shared = *lock(&RESTART_DEADLINE).get_or_insert(self.kind.hold_limit);
+            self.kind.load_at = Some(shared.min(self.kind.hold_limit));
+            self.kind.is_held = true;
+        }
+        if self.is_load_due() && self.error.is_none() {
             self.kind.load_at = None;
             if let Some(Err(error)) = self.kind.saved.load().map(|item| self.kind.apply(&item)) {
                 log::warn!("cannot use a saved list: {error}");
@@ -97,6 +136,8 @@ impl Client {
         let (session, deadline, key) = (self.session(), self.deadline(), wanted.to_string());
         let (mut found, mut ticket) = (session.link.lock().share(&key), None);
         let load_at = Deadline::after(LIST_WAIT);
+        // The caller keeps half of its time for the saved list.
+        let hold_limit = Deadline::after(RESTART_WAIT.min(deadline.left() / 2));
         if found.is_none() {
             let mut saved = SavedList::new(&session.http.options, &wanted);
             if let Err(error) = session.start(deadline.min(load_at)) {
@@ -107,7 +148,8 @@ impl Client {
             }
             found = session.link.update(|link| {
                 link.share(&key).or_else(|| {
-                    let part = new_part("lookups", Instances::new(wanted, saved, load_at));
+                    let part =
+                        new_part("lookups", Instances::new(wanted, saved, load_at, hold_limit));
                     let shared = SharedLookup { key, part: part.clone(), users: 1, used_at: 0 };
                     let (number, put) = link.insert(part.clone(), Some(shared)).ok()?;
                     ticket = Some(put);
@@ -124,7 +166,7 @@ impl Client {
         }
         session.start(deadline)?;
         // While the daemon is away the copy is empty and stale, which is no error.
-        drop(lookup.wait_until(deadline.left(), |it| it.kind.version > 0 || !it.has_stream)?);
+        drop(lookup.wait_until(deadline.left(), |it| it.kind.version > 0 || !it.expects_list())?);
         Ok(lookup)
     }
 }
@@ -229,14 +271,20 @@ impl Lookup {
         let is_over = |it: &Part<Instances>| self.is_closed.load(SeqCst) || is_done(it);
         let mut part = self.handle.wait(timeout, |it| it.kind.load_at.is_some() || is_over(it))?;
         // That has not waited if the saved list may still be needed.
-        if let Some(load_at) = part.kind.load_at {
+        let deadline = Deadline::after(timeout);
+        while let Some(load_at) = part.kind.load_at {
+            let was_held = part.kind.is_held;
             drop(part);
-            let deadline = Deadline::after(timeout);
             drop(self.handle.wait(deadline.min(load_at).left(), |it| {
-                it.kind.load_at.is_none() || it.is_unreachable || is_over(it)
+                it.kind.load_at.is_none() || it.is_load_due() || is_over(it)
             })?);
             self.handle.part.update(Part::load_if_due);
-            part = self.handle.wait(deadline.left(), is_over)?;
+            let is_postponed =
+                |it: &Part<Instances>| !was_held && it.kind.is_held && it.kind.load_at.is_some();
+            part = self.handle.wait(deadline.left(), |it| is_postponed(it) || is_over(it))?;
+            if !is_postponed(&part) {
+                break;
+            }
         }
         (!self.is_closed.load(SeqCst)).then_some(part).ok_or(Error::Closed)
     }

@@ -19,6 +19,8 @@ use std::time::{Duration, Instant};
 const BYTES_MAX: u64 = 16 << 20;
 const AGE_MAX: Duration = Duration::from_secs(3600);
 const TOUCH_INTERVAL: Duration = Duration::from_secs(60);
+const MARK_AGE_MAX: Duration = Duration::from_secs(5);
+const MARK_EXTENSION: &str = "json.followed";
 const HASH_DIGITS: usize = 32;
 
 pub struct SavedList {
@@ -65,6 +67,27 @@ impl SavedList {
         }
     }
 
+    /// Says that a process has followed the list until the daemon went.
+    pub fn mark_followed(&self) {
+        self.in_folder(|it, folder| {
+            if !it.instances.is_empty() && has_folder(folder)? {
+                File::create(it.path(folder)?.with_extension(MARK_EXTENSION))?;
+            }
+            Ok(())
+        });
+    }
+
+    /// Whether there is a list that may have missed changes.
+    pub fn is_unfollowed(&self) -> bool {
+        let found = self.in_folder(|it, folder| {
+            let path = it.path(folder)?;
+            Ok(has_folder(folder)?
+                && is_recent(&path, AGE_MAX)?
+                && !is_recent(&path.with_extension(MARK_EXTENSION), MARK_AGE_MAX)?)
+        });
+        found == Some(true)
+    }
+
     fn apply(&mut self, item: &Value) {
         let all = |key: &str| item[key].as_array().into_iter().flatten();
         if item["is_whole"] == true {
@@ -98,7 +121,7 @@ impl SavedList {
             return Ok(None);
         }
         let path = self.path(folder)?;
-        match if_present(fs::metadata(&path))?.filter(|status| !is_old(status)) {
+        match if_present(fs::metadata(&path))?.filter(|status| !is_old(status, AGE_MAX)) {
             None => return Ok(None),
             Some(status) if status.len() > BYTES_MAX => return Err("a list is too large".into()),
             Some(_) => {}
@@ -180,7 +203,8 @@ fn sweep(folder: &Path) -> io::Result<()> {
         let entry = entry?;
         let digits =
             entry.file_name().to_string_lossy().bytes().take_while(u8::is_ascii_hexdigit).count();
-        if digits >= HASH_DIGITS && matches!(if_present(entry.metadata())?, Some(it) if is_old(&it))
+        if digits >= HASH_DIGITS
+            && matches!(if_present(entry.metadata())?, Some(it) if is_old(&it, AGE_MAX))
         {
             if_present(fs::remove_file(entry.path()))?;
         }
@@ -193,8 +217,12 @@ fn own_user() -> io::Result<u32> {
     Ok(File::from(OwnedFd::from(UnixDatagram::unbound()?)).metadata()?.uid())
 }
 
-fn is_old(status: &Metadata) -> bool {
-    matches!(status.modified().map(|time| time.elapsed()), Ok(Ok(age)) if age >= AGE_MAX)
+fn is_recent(path: &Path, age_max: Duration) -> io::Result<bool> {
+    Ok(matches!(if_present(fs::metadata(path))?, Some(status) if !is_old(&status, age_max)))
+}
+
+fn is_old(status: &Metadata, age_max: Duration) -> bool {
+    matches!(status.modified().map(|time| time.elapsed()), Ok(Ok(age)) if age >= age_max)
 }
 
 fn fnv1a(text: &str) -> u128 {

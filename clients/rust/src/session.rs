@@ -159,6 +159,10 @@ impl Session {
             if id.is_none() && matches!(error.status(), Some(401 | 403)) {
                 link.slots.values().flat_map(|it| &it.part).for_each(|it| it.lock().kind.refused());
             }
+            if link.is_unreachable && !link.is_closed {
+                let parts = link.slots.values().flat_map(|it| &it.part);
+                parts.for_each(|it| it.lock().kind.unreachable());
+            }
             link.set_stream(None);
             let is_denial = id.is_none() && matches!(error.status(), Some(400 | 401 | 403));
             link.denial = is_denial.then(|| error.clone());

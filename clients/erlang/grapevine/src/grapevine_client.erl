@@ -176,6 +176,7 @@ info({timeout, Timer, {wait, Name}}, State) ->
 info({stop_waiting, From}, State) -> stop_waiting(From, State);
 info({start_is_over, From}, #state{is_tried = false} = State) -> stop_waiting(From, State);
 info({load, Name}, State) -> load_saved(Name, State);
+info({take_held, Name}, State) -> take_held(Name, State);
 info(open_stream, State) -> dispatch(stream, stream, reset(State));
 info(_, State) -> State.
 
@@ -264,6 +265,7 @@ attempt_failed({refused, #{status := Status}}, State) when Status =/= 504 ->
     Denied = [Name || Status =:= 401 orelse Status =:= 403, Name <- source_names(State)],
     lists:foldl(fun erase_saved/2, State#state{is_unreachable = false}, Denied);
 attempt_failed(_, State) ->
+    _ = [grapevine_saved:mark_followed(Of) || #{saved := Of} <- maps:values(State#state.parts)],
     lists:foldl(fun load_saved/2, State#state{is_unreachable = true}, source_names(State)).
 
 start_answer(Name, Fun, Query, #state{busy = Busy} = State) ->
@@ -308,7 +310,7 @@ add_lookup(#{wanted := Wanted} = Given, From, #state{table = Table, sources = So
     List = grapevine_list:new(Table, Name, map_get(name, Wanted), timeout(State)),
     Saved = grapevine_saved:new(State#state.configured, Wanted),
     Shared = Given#{owner := none, active := 0, list => List, saved => Saved, lookups => #{}},
-    Source = grapevine_part:new(handle(Name, State), none, Shared),
+    Source = grapevine_part:new(handle(Name, State), none, Shared#{held => none}),
     Next = store(Name, Source, State#state{sources = Sources#{Wanted => Name}}),
     erlang:send_after(?LIST_WAIT_MS, self(), {load, Name}),
     Loaded = if State#state.is_unreachable -> load_saved(Name, Next); true -> Next end,
@@ -321,17 +323,34 @@ load_saved(Name, #state{parts = Parts} = State) when is_map_key(Name, Parts) ->
     case grapevine_saved:load(Old) of
         {none, Saved} -> store(Name, Source#{saved := Saved}, State);
         {Item, Saved} ->
-            Stream = grapevine_list:ended_stream(),
-            Next = take_instances(Item, Stream, Name, Source#{saved := Saved}, State),
-            % With a list, the callers of `lookup' need not wait for the daemon.
-            Own = lookups_of(Source),
-            Callers = [From || {add, Of, {_, _} = From} <- Next#state.jobs, lists:member(Of, Own)],
-            lists:foldl(fun stop_waiting/2, Next, Callers)
+            Next = store(Name, Source#{saved := Saved, held := Item}, State),
+            % The caller keeps half of its time for the saved list.
+            case min(grapevine_saved:hold_ms(Saved), timeout(State) div 2) of
+                0 -> take_held(Name, Next);
+                Time -> erlang:send_after(Time, self(), {take_held, Name}), Next
+            end
     end;
 load_saved(_, State) -> State.
 
+take_held(Name, State) ->
+    case State#state.parts of
+        #{Name := #{held := #{} = Item} = Source} ->
+            Next = take_instances(Item, grapevine_list:ended_stream(), Name, Source, State),
+            % With a list, the callers of `lookup' need not wait for the daemon.
+            Own = lookups_of(Source),
+            Callers = [From || {add, Of, {_, _} = From} <- Next#state.jobs, lists:member(Of, Own)],
+            lists:foldl(fun stop_waiting/2, Next, Callers);
+        #{} -> State
+    end.
+
+is_held(#{source := Name}, #state{parts = Parts}) when is_map_key(Name, Parts) ->
+    map_get(held, map_get(Name, Parts)) =/= none;
+is_held(_, _) -> false.
+
 erase_saved(Name, State) ->
-    Erase = fun(#{saved := Saved} = Source) -> Source#{saved := grapevine_saved:erase(Saved)} end,
+    Erase = fun(#{saved := Saved} = Source) ->
+        Source#{saved := grapevine_saved:erase(Saved), held := none}
+    end,
     update(Name, Erase, State).
 
 take_instances(Change, Stream, Name, #{list := Old} = Source, State) ->
@@ -341,7 +360,8 @@ take_instances(Change, Stream, Name, #{list := Old} = Source, State) ->
     Pass = fun(Each, #state{parts = Parts} = Acc) ->
         settle(Each, grapevine_part:take(Item, map_get(Each, Parts)), Acc)
     end,
-    lists:foldl(Pass, store(Name, Source#{list := List}, State), [Name | lookups_of(Source)]).
+    Next = store(Name, Source#{list := List, held := none}, State),
+    lists:foldl(Pass, Next, [Name | lookups_of(Source)]).
 
 lookups_of(#{lookups := ByOwner}) -> lists:flatmap(fun maps:keys/1, maps:values(ByOwner)).
 
@@ -491,15 +511,16 @@ job_done(Job, {error, _}, _, State) -> conclude(Job, State).
 
 conclude(Job, State) -> conclude(Job, State#state.session =/= none, State).
 
-%% The caller of `add' also learns whether the daemon has the part.
+%% The caller of `add' also learns whether to expect an item, from the daemon or a saved list.
 conclude({ready, _, From}, false, State) ->
     reply(From, {error, unavailable("the daemon does not answer", [])}, State);
 conclude({{delete, _}, _, From}, _, State) -> reply(From, ok, State);
 conclude({What, Name, From}, IsPut, State) ->
     case State#state.parts of
-        #{Name := #{error := none, handle := Handle}} when What =:= add ->
+        #{Name := #{error := none, handle := Handle} = Part} when What =:= add ->
             IsWaiting = State#state.has_waiting_parts orelse not IsPut,
-            reply(From, {ok, Handle, IsPut}, State#state{has_waiting_parts = IsWaiting});
+            ExpectsItem = IsPut orelse is_held(Part, State),
+            reply(From, {ok, Handle, ExpectsItem}, State#state{has_waiting_parts = IsWaiting});
         #{Name := #{error := none}} -> reply(From, ok, State);
         #{Name := #{error := Error}} -> reply(From, {error, Error}, State);
         #{} -> reply(From, {error, closed}, State)

@@ -5,7 +5,7 @@
 %% They do not fail: the first failure of a node is logged.
 -module(grapevine_saved).
 
--export([new/2, save/2, erase/1, load/1, touch/1]).
+-export([new/2, save/2, erase/1, load/1, touch/1, mark_followed/1, hold_ms/1]).
 -export_type([saved/0]).
 
 -include_lib("kernel/include/file.hrl").
@@ -17,6 +17,8 @@
     folder :: file:filename_all() | off,
     settings :: grapevine_discovery:settings(),
     wanted :: binary(),
+    created_at = grapevine_time:now_ms() :: integer(),
+    is_from_daemon = false :: boolean(),
     % The daemon's JSON by HOST_ID/ID. It is `unknown' until the first list, or the first `load'.
     instances = unknown :: #{binary() => grapevine_json:json()} | unknown
 }).
@@ -24,6 +26,8 @@
 
 -define(BYTES_MAX, (16 bsl 20)).
 -define(AGE_SECONDS_MAX, 3600).
+-define(MARK_SECONDS, 5).
+-define(RESTART_WAIT_MS, 4000).
 
 -spec new(grapevine_discovery:settings(), Wanted :: map()) -> saved().
 new(Settings, #{name := Name, tags := Tags}) ->
@@ -36,7 +40,7 @@ save(_, #saved{folder = off} = Saved) -> Saved;
 save(#{is_whole := IsWhole, removed := Removed, json := Changed}, Saved) ->
     Old = Saved#saved.instances,
     Kept = if IsWhole; Old =:= unknown -> #{}; true -> maps:without(Removed, Old) end,
-    Next = Saved#saved{instances = maps:merge(Kept, by_key(Changed))},
+    Next = Saved#saved{instances = maps:merge(Kept, by_key(Changed)), is_from_daemon = true},
     ok = guarded(fun() -> write(Next) end, ok),
     Next.
 
@@ -63,6 +67,32 @@ touch(#saved{folder = Folder, instances = Instances} = Saved) when map_size(Inst
     end,
     guarded(Touch, ok);
 touch(_) -> ok.
+
+%% Says that a node has followed the list until the daemon went.
+-spec mark_followed(saved()) -> ok.
+mark_followed(#saved{is_from_daemon = true, instances = All} = Saved) when map_size(All) > 0 ->
+    Mark = fun() ->
+        Path = mark_path(Saved),
+        _ = [must(file:write_file(Path, <<>>, [raw]), Path) || has_folder(Saved#saved.folder)],
+        ok
+    end,
+    guarded(Mark, ok);
+mark_followed(_) -> ok.
+
+%% How long a loaded list must wait for the daemon, because it may have missed a drain. All lookups
+%% of a node share one such wait.
+-spec hold_ms(saved()) -> non_neg_integer().
+hold_ms(#saved{created_at = CreatedAt} = Saved) ->
+    Now = os:system_time(second),
+    case guarded(fun() -> status(mark_path(Saved)) end, none) of
+        #file_info{mtime = Time} when Now - Time < ?MARK_SECONDS -> 0;
+        _ ->
+            Deadline = persistent_term:get({?MODULE, restart}, CreatedAt + ?RESTART_WAIT_MS),
+            persistent_term:put({?MODULE, restart}, Deadline),
+            max(0, Deadline - grapevine_time:now_ms())
+    end.
+
+mark_path(Saved) -> <<(path(Saved))/binary, ".followed">>.
 
 folder("off") -> off;
 folder("") ->

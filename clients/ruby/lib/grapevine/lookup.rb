@@ -5,6 +5,13 @@ module Grapevine
   class SharedList < Part
     OWN_LIST_SECONDS_MAX = 2 # After that, the child of a fork uses the list of its parent.
     LIST_SECONDS_MAX = 1 # After that, a lookup takes the saved list.
+    RESTART_SECONDS_MAX = 4
+
+    # All lookups of a process share one wait for a daemon that may be restarting.
+    def self.restart_deadline(proposed)
+      @restart_wait = [Process.pid, proposed] unless @restart_wait&.first == Process.pid
+      [@restart_wait.last, proposed].min
+    end
 
     # `load_at` is nil once it has had a list, or has looked for the saved one.
     attr_reader :balancer, :available, :load_at
@@ -17,6 +24,8 @@ module Grapevine
       @lookup_count = @version = 0
       @saved = SavedList.new(@session.http, @wanted)
       @load_at = Support.deadline(LIST_SECONDS_MAX)
+      # The caller keeps half of its time for the saved list.
+      @hold_limit = Support.deadline([RESTART_SECONDS_MAX, *@session.http.timeout&.fdiv(2)].min)
     end
 
     def route = 'lookups'
@@ -24,6 +33,9 @@ module Grapevine
     def known? = @version.positive?
     def current? = known? && !@is_inherited
     def stale? = !followed? || Support.now > @session.fresh_until
+    def held? = @is_held && !load_at.nil?
+    def load_due? = (time = load_at) && ((@session.unreachable? && !held?) || Support.now >= time)
+    def mark_followed = @listed_in && current? && @saved.mark_followed
 
     # Comes before each use of the list.
     def use(deadline = nil)
@@ -40,7 +52,8 @@ module Grapevine
 
     # Takes the saved list, if the daemon has had its chance.
     def load_if_due
-      return unless (time = load_at) && (@session.unreachable? || Support.now >= time)
+      hold if load_due? && !held? && @saved.unfollowed?
+      return unless load_due?
 
       item = @saved.load
       @session.change do
@@ -69,6 +82,14 @@ module Grapevine
 
     def shared_with_child? = true
     def followed? = !closed? && @listed_in && @listed_in == @session.id
+
+    # Postpones a saved list that may have missed a drain.
+    def hold
+      @session.change do
+        @load_at &&= SharedList.restart_deadline(@hold_limit)
+        @is_held = true
+      end
+    end
 
     # The copy of a child can be of any age, because no thread has followed the changes.
     def wait_for_own_list(deadline)
@@ -213,14 +234,18 @@ module Grapevine
       wait_until([deadline, @session.start_deadline].min) do
         @list.known? || @session.check_access || @session.id || @session.failure
       end
-      wait_until(deadline) { @list.known? || @session.check_access || !@session.id }
+      wait_until(deadline) do
+        @list.known? || @session.check_access || !(@session.id || @list.held?)
+      end
     end
 
     # Takes the saved list meanwhile.
     def wait_until(deadline)
-      if (load_at = @list.load_at)
-        super([load_at, *deadline].min) { yield || !@list.load_at || @session.unreachable? }
+      while (load_at = @list.load_at)
+        was_held = @list.held?
+        super([load_at, *deadline].min) { yield || !@list.load_at || @list.load_due? }
         @list.load_if_due
+        break if was_held || !@list.held?
       end
       super
     end

@@ -9,6 +9,7 @@ module Grapevine
     BYTES_MAX = 16 << 20
     AGE_SECONDS_MAX = 3600
     TOUCH_SECONDS = 60
+    MARK_SECONDS = 5
 
     class << self
       attr_accessor :swept_by # The id of the process that has deleted the old files.
@@ -57,6 +58,14 @@ module Grapevine
       end
     end
 
+    # Says that a process has followed the list until the daemon went.
+    def mark_followed = guarded { File.write(mark_path, '') if @instances&.any? && folder? }
+
+    # Whether there is a list that may have missed changes.
+    def unfollowed?
+      guarded { folder? && recent?(path, AGE_SECONDS_MAX) && !recent?(mark_path, MARK_SECONDS) }
+    end
+
     private
 
     def find_folder
@@ -76,6 +85,13 @@ module Grapevine
 
     def by_key(instances) = instances.to_h { |data| ["#{data['host_id']}/#{data['id']}", data] }
     def old?(status) = Time.now - status.mtime >= AGE_SECONDS_MAX
+    def mark_path = "#{path}.followed"
+
+    def recent?(file, seconds)
+      Time.now - File.mtime(file) < seconds
+    rescue Errno::ENOENT
+      false
+    end
 
     # It reads the token each time, because the token can be replaced.
     def path

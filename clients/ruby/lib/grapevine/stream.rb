@@ -37,6 +37,7 @@ module Grapevine
       @writer&.kill&.join
       @session.shared_parts.each(&:refused) if e.is_a?(Refused) && [401, 403].include?(e.status)
       @session.drop(@writer_error || e)
+      @session.shared_parts.each(&:mark_followed) if @session.unreachable?
     end
 
     # A last line without its end was cut, and will come again.
