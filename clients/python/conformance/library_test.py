@@ -204,6 +204,20 @@ class SavedListTest(DaemonTest):
                 client.lookup("web").wait()
         self.assertEqual(self.files(), [])
 
+    def test_only_a_list_that_nobody_follows_waits_and_only_once(self) -> None:
+        waits: dict[int, Any] = {}
+        self.enterContext(mock.patch("grapevine._lookup._restart_deadlines", waits))
+        self.enterContext(mock.patch("grapevine._lookup._RESTART_SECONDS_MAX", 0.1))
+        with self.group.client() as follower:
+            follower.lookup("web").wait()
+            self.group.kill(0)
+            eventually(lambda: any(self.folder.glob("*.followed")))
+            self.assertEqual((self.ports_of_new_client(), len(waits)), ([1], 0))
+        self.enterContext(mock.patch("grapevine._saved_list._MARK_SECONDS", 0))
+        self.assertEqual((self.ports_of_new_client(), len(waits)), ([1], 1))
+        first = dict(waits)
+        self.assertEqual((self.ports_of_new_client(), waits), ([1], first))
+
     def test_a_file_has_at_most_16_mib(self) -> None:
         whole = (path := self.save()).read_bytes()
         self.group.kill(0)

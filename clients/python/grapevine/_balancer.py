@@ -70,6 +70,9 @@ class Balancer:
         good = [key for key in untried if not self._is_avoided(key, now)]
         return by_weight([by_key[key] for key in good or untried])
 
+    def has(self, instance: Instance) -> bool:
+        return key_of(instance) in self._by_key
+
     def failed(self, instance: Instance, now: float) -> None:
         if (key := key_of(instance)) in self._by_key:
             self._avoided_until[key] = now + _AVOID_SECONDS
@@ -105,6 +108,12 @@ class Attempts:
         self._balancer = balancer
         self._repetitions_left = _REPETITIONS_MAX if is_idempotent else 0
         self._tried: list[str] = []
+
+    def can_repeat_unlisted(self, now: float) -> bool:
+        """Whether its instance has left the list, and another attempt would follow."""
+        if self._balancer.has(self.instance) or len(self._tried) + 1 == _ATTEMPTS_MAX:
+            return False
+        return bool(self._repetitions_left and self._balancer.pick(now, self._tried))
 
     def advance(self, error: NotSent | NoAnswer, now: float, has_time: bool) -> bool:
         """Notes a failure. Returns whether another attempt follows."""

@@ -1,7 +1,9 @@
 """Finding and calling services."""
 
 import contextlib
+import contextvars
 import math
+import os
 import threading
 import time
 import typing
@@ -19,6 +21,12 @@ from ._waiting import Deadline, Signal
 _MASK = (1 << 64) - 1
 _OWN_LIST_SECONDS_MAX = 2  # After that, the child of a fork uses the list of its parent.
 _FIRST_LIST_SECONDS_MAX = 1  # After that, a lookup uses the saved list.
+_RESTART_SECONDS_MAX = 4
+
+# All lookups of a process share one wait for a daemon that may be restarting. The key is its id.
+_restart_deadlines: dict[int, Deadline] = {}
+# The call that this thread or task has begun last, so that an adapter knows what may follow.
+latest_call = contextvars.ContextVar[tuple[Attempts, Deadline]]("latest_call")
 
 _Wait = tuple[Callable[[], object], Deadline]
 
@@ -44,6 +52,7 @@ class SharedList(Part):
         self._listed_in = ""  # The id of the session that has brought the list.
         self._warned_at: tuple[int, float] | None = None
         self._own_list_deadline: Deadline | None = None
+        self._hold_limit = Deadline(None)
 
     def is_current(self) -> bool:
         return self.version > 0 and not self._is_inherited
@@ -77,6 +86,25 @@ class SharedList(Part):
             return False
         return self._session.failure is None or self._is_fallback_due()
 
+    def limit_hold(self, deadline: Deadline) -> None:
+        """Leaves the caller half of its time for the saved list."""
+        if not self.version:
+            with self._session.lock:
+                self._hold_limit = self._hold_limit.at_most(deadline.left() / 2)
+                self._changed.notify()
+
+    def _hold(self, proposed: Deadline) -> None:
+        """A saved list that nobody has followed may have missed a drain."""
+        shared = _restart_deadlines.setdefault(os.getpid(), proposed)
+
+        def is_decided() -> bool:
+            return bool(self.version or self._error or is_denial(self._session.failure))
+
+        while not is_decided() and (left := min((limit := self._hold_limit).left(), shared.left())):
+            self._changed.wait(
+                lambda: is_decided() or self._hold_limit is not limit, Deadline(left)
+            )
+
     def _is_fallback_due(self) -> bool:
         failure = self._session.failure
         return is_denial(failure) if isinstance(failure, Refused) else failure is not None
@@ -92,11 +120,14 @@ class SharedList(Part):
     def _fall_back(self) -> None:
         """Takes the saved list if the daemon sends none. It has a thread, as callers may leave."""
         session, seconds = self._session, float(_FIRST_LIST_SECONDS_MAX)
+        restart_deadline = Deadline(_RESTART_SECONDS_MAX)
         if not (session.id or session.failure):
             seconds = session.first_attempt_seconds(seconds)
         self._changed.wait(
             lambda: self.version or self._error or self._is_fallback_due(), Deadline(seconds)
         )
+        if not (self.version or self._error) and self.saved.is_unfollowed():
+            self._hold(restart_deadline)
         if is_denial(session.failure):
             self._refused()  # The session may have failed before it had this part.
         found = [] if self.version or self._error else self.saved.load()
@@ -112,9 +143,14 @@ class SharedList(Part):
     def _reset_after_fork(self) -> None:
         super()._reset_after_fork()
         self._own_list_deadline = None
+        self._hold_limit = Deadline(None)
         self._has_fallback_begun = self._has_fallback_ended = False
         self.saved.reset_after_fork()
         self.balancer.update(self._chosen)  # The fork may have interrupted an update.
+
+    def _daemon_away(self) -> None:
+        if self._listed_in and self.is_current() and not self._error:
+            self.saved.mark_followed()
 
     def _refused(self) -> None:
         self.saved.save([])
@@ -238,7 +274,7 @@ class Lookup:
         deadline = self._deadline(timeout)
         if not self._list.is_current():
             self._wait(*self._list_wait(deadline))
-        attempts = self._begin(is_idempotent)
+        attempts = self._begin(is_idempotent, deadline)
         while True:
             try:
                 return self._succeed(attempts, function(attempts.instance))
@@ -262,6 +298,7 @@ class Lookup:
     def _opening(self, deadline: Deadline) -> Iterator[list[_Wait]]:
         """Gives the waits of a new lookup, for the stream and for a list. A failure closes it."""
         session, shared = self._session, self._list
+        shared.limit_hold(deadline)
         opened_by = deadline.at_most(session.first_attempt_seconds())
 
         def expects_no_list() -> bool:
@@ -299,6 +336,7 @@ class Lookup:
         shared = self._list
         if shared._is_inherited and not shared._error:
             deadline = Deadline(shared.own_list_seconds())
+            shared.limit_hold(deadline)
             shared._signal().wait(shared.has_own_list_or_no_daemon, deadline)
         shared.warn_if_stale()
         if (now := time.monotonic()) >= shared.saved.refresh_at and shared.version:
@@ -321,9 +359,10 @@ class Lookup:
                 self._session.check_access()
             return shared.version > 0
 
+        shared.limit_hold(deadline)
         return has_list, deadline
 
-    def _begin(self, is_idempotent: bool) -> Attempts:
+    def _begin(self, is_idempotent: bool, deadline: Deadline) -> Attempts:
         self._check_open()
         shared = self._list
         if is_stale := shared.is_stale():  # Before the pick, as a list may arrive between the two.
@@ -331,7 +370,9 @@ class Lookup:
         if (now := time.monotonic()) >= shared.saved.refresh_at and shared.version:
             shared.saved.refresh(now)
         if first := shared.balancer.pick(now):
-            return Attempts(shared.balancer, first, is_idempotent)
+            attempts = Attempts(shared.balancer, first, is_idempotent)
+            latest_call.set((attempts, deadline))
+            return attempts
         if is_stale:
             trouble = self._session.trouble()
             raise Unavailable(f"the instances of '{shared.service}' are unknown: {trouble}")

@@ -23,9 +23,11 @@ from ._values import Json
 _BYTES_MAX = 16 << 20
 _AGE_SECONDS_MAX = 3600
 _REFRESH_SECONDS = 60
+_MARK_SECONDS = 5
+_MARK_SUFFIX = ".json.followed"
 _NEEDED_FIELDS = {"id": str, "host_id": str, "address": str, "port": int, "weight": int}
 # GRAPEVINE_LISTS may name a folder that also has other files of the user.
-_OWN_FILE = re.compile(r"[0-9a-f]{32,64}\.(json|.*tmp)")
+_OWN_FILE = re.compile(r"[0-9a-f]{32,64}\.(json|json\.followed|.*tmp)")
 
 # Each entry has a process id, so the child of a fork sweeps and logs once by itself.
 _swept: set[tuple[int, Path]] = set()
@@ -80,6 +82,28 @@ class SavedList:
                     os.utime(self._path_in(folder))
                 except FileNotFoundError:
                     self._write(folder)
+
+    def mark_followed(self) -> None:
+        """Says that a process has followed the list until the daemon went."""
+        if (folder := self._settings.lists) and self._instances:
+            with _logging_failure(folder), contextlib.suppress(FileNotFoundError):
+                _check_private(folder)
+                self._path_in(folder).with_suffix(_MARK_SUFFIX).touch()
+
+    def exists(self) -> bool:
+        return self._has_recent(".json", _AGE_SECONDS_MAX)
+
+    def is_unfollowed(self) -> bool:
+        """Whether there is a list that may have missed changes."""
+        return self.exists() and not self._has_recent(_MARK_SUFFIX, _MARK_SECONDS)
+
+    def _has_recent(self, suffix: str, seconds: float) -> bool:
+        if folder := self._settings.lists:
+            with _logging_failure(folder), contextlib.suppress(FileNotFoundError):
+                _check_private(folder)
+                found = self._path_in(folder).with_suffix(suffix).stat()
+                return time.time() - found.st_mtime < seconds
+        return False
 
     def _path_in(self, folder: Path) -> Path:
         given = self._settings

@@ -78,6 +78,9 @@ class Part:
     def _accepted(self, answer: Json) -> None:
         """The daemon has taken the body."""
 
+    def _daemon_away(self) -> None:
+        """The stream has ended, or cannot be opened, without a refusal."""
+
     def _refused(self) -> None:
         """The daemon has refused the body, or the token. No caller knows it yet."""
 
@@ -330,6 +333,9 @@ class Session:
         if is_denial(failure):
             for part in self._parts.copy().values():
                 part._refused()
+        elif not isinstance(failure, Refused) and not self.http.is_closed:
+            for part in self._parts.copy().values():
+                part._daemon_away()
         with self.lock:
             if stream.is_set:
                 return

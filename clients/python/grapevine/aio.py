@@ -173,7 +173,7 @@ class Lookup:
         deadline = inner._deadline(timeout)
         if not inner._list.is_current():
             await _wait(inner, *inner._list_wait(deadline))
-        attempts = inner._begin(is_idempotent)
+        attempts = inner._begin(is_idempotent, deadline)
         while True:
             try:
                 return inner._succeed(attempts, await function(attempts.instance))

@@ -12,7 +12,9 @@ from typing import Any
 import httpcore
 import httpx
 
+from .._http import cut
 from . import _rules
+from ._status import unanswered
 
 
 def adapt(transport: Any, verified_name: str, options: list[tuple[int, int, int]]) -> None:
@@ -65,10 +67,28 @@ class _Backend:
         return before_tls(stream, address, self.verified_name) if self.verified_name else stream
 
 
+@dataclass
+class _Interruptible:
+    """A stream that another thread can end while it waits for the head of an answer."""
+
+    stream: Any
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.stream, name)
+
+    def start_tls(self, *given: Any, **others: Any) -> Any:
+        return _Interruptible(self.stream.start_tls(*given, **others))
+
+    def read(self, *given: Any, **others: Any) -> Any:
+        if waiting := unanswered.get():
+            waiting.interrupt = lambda: cut(self.stream.get_extra_info("socket"))
+        return self.stream.read(*given, **others)
+
+
 class _BlockingBackend(_Backend):
     def connect_tcp(self, host: str, port: int, timeout: float | None, **others: Any) -> Any:
         stream = self.given.connect_tcp(host, port, _rules.connect_seconds(timeout), **others)
-        return self._prepare(stream, host, _BeforeTls)
+        return _Interruptible(self._prepare(stream, host, _BeforeTls))
 
 
 class _AsyncBackend(_Backend):

@@ -4,6 +4,8 @@ They are subclasses, because httpx ignores `verify`, `limits` and the proxies of
 when it is given a transport.
 """
 
+import asyncio
+import contextlib
 import functools
 import threading
 from collections.abc import Callable
@@ -16,6 +18,7 @@ from .. import _client, aio
 from .._errors import Error, NoAnswer, NotSent
 from .._values import Instance
 from . import _httpcore, _rules
+from ._status import FAILS_CHECKS, DaemonStatus, Unanswered
 
 __all__ = ["AsyncClient", "Client"]
 
@@ -99,6 +102,8 @@ class _Services(Generic[_Transport]):
     ) -> None:
         self._client, self._owns_client = client or _client.Client(), client is None
         self._lookups = _rules.RecentLookups(self._client._session)
+        self._status = DaemonStatus(self._client._session)
+        self._has_http2 = bool(given.get("http2"))
         self._given: _Transport | None = given.get("transport")
         tls = {key: given[key] for key in ("verify", "cert", "trust_env") if key in given}
         others = {key: given[key] for key in ("http1", "http2", "limits") if key in given}
@@ -151,7 +156,13 @@ class _BlockingServices(_Services[httpx.BaseTransport], httpx.BaseTransport):
         if call.busy_answer is not None:
             call.busy_answer.close()
         try:
-            response = pool.handle_request(call.request_for(target, pool is self._given))
+            # With HTTP/2, the end of the connection would also end other requests.
+            method = None if self._has_http2 else call.request.method
+            with Unanswered(self._status, method) as waiting:
+                response = pool.handle_request(call.request_for(target, pool is self._given))
+            if waiting.is_ended:
+                response.close()
+                raise httpx.ReadError(FAILS_CHECKS)
             if call.reads_body and isinstance(body := response.stream, httpx.SyncByteStream):
                 try:
                     response.stream = httpx.ByteStream(b"".join(body))
@@ -186,7 +197,7 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
             await call.busy_answer.aclose()
         try:
             request = call.request_for(target, pool is self._given)
-            response = await pool.handle_async_request(request)
+            response = await self._send(pool, request)
             if call.reads_body and isinstance(body := response.stream, httpx.AsyncByteStream):
                 try:
                     response.stream = httpx.ByteStream(b"".join([each async for each in body]))
@@ -195,6 +206,27 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
         except httpx.TransportError as error:
             call.judge_error(error)
         return call.judge_answer(response, target)
+
+    async def _send(self, pool: httpx.AsyncBaseTransport, request: httpx.Request) -> httpx.Response:
+        loop, limit = asyncio.get_running_loop(), asyncio.timeout(None)
+
+        def expire() -> None:
+            if waiting.interrupt:  # The answer has still not begun.
+                limit.reschedule(0)
+
+        def interrupt() -> None:
+            with contextlib.suppress(RuntimeError):  # The loop is closed.
+                loop.call_soon_threadsafe(expire)
+
+        try:
+            async with limit:
+                with Unanswered(self._status, request.method) as waiting:
+                    waiting.interrupt = interrupt
+                    return await pool.handle_async_request(request)
+        except TimeoutError:
+            if not limit.expired():
+                raise
+        raise httpx.ReadError(FAILS_CHECKS)
 
     async def aclose(self) -> None:
         self._close_lookups()

@@ -5,6 +5,7 @@ to an instance.
 """
 
 import contextvars
+import functools
 import socket
 import urllib.parse
 from dataclasses import dataclass
@@ -19,8 +20,10 @@ from urllib3.exceptions import ConnectTimeoutError
 
 from .._client import Client
 from .._errors import Error, NoAnswer, NotSent
+from .._http import cut
 from .._values import Instance
 from . import _rules
+from ._status import FAILS_CHECKS, DaemonStatus, Unanswered, unanswered
 
 __all__ = ["mount"]
 
@@ -36,9 +39,10 @@ def mount(session: _Session, client: Client | None = None) -> _Session:
     Without `client` it makes one, which is closed with the session.
     """
     lookups = _rules.RecentLookups((used := client or Client())._session)
+    status = DaemonStatus(used._session)
     for prefix, adapter in list(session.adapters.items()):
         if isinstance(adapter, HTTPAdapter):
-            session.mount(prefix, _Adapter(adapter, lookups, None if client else used))
+            session.mount(prefix, _Adapter(adapter, lookups, status, None if client else used))
     return session
 
 
@@ -60,6 +64,11 @@ class _Connection(HTTPConnection):
         except Exception:
             _attempt.get().has_failed_to_connect = True
             raise
+
+    def getresponse(self, *given: Any, **options: Any) -> Any:
+        if waiting := unanswered.get():
+            waiting.interrupt = functools.partial(cut, self.sock)
+        return super().getresponse(*given, **options)
 
     def _new_conn(self) -> socket.socket:
         # urllib3 uses the same timeout for TLS and the body, where it must stay as it was given.
@@ -100,10 +109,15 @@ class _Pools(urllib3.PoolManager):
 
 class _Adapter(BaseAdapter):
     def __init__(
-        self, given: HTTPAdapter, lookups: _rules.RecentLookups, own_client: Client | None
+        self,
+        given: HTTPAdapter,
+        lookups: _rules.RecentLookups,
+        status: DaemonStatus,
+        own_client: Client | None,
     ) -> None:
         super().__init__()
         self._given, self._lookups, self._own_client = given, lookups, own_client
+        self._status = status
         self._direct = _rules.copy(given)
         self._direct.max_retries = urllib3.Retry(0, read=False)  # They could send a POST twice.
         self._direct.poolmanager = _Pools(_POOLS_MAX, **given.poolmanager.connection_pool_kw)
@@ -114,15 +128,18 @@ class _Adapter(BaseAdapter):
         url = urllib.parse.urlsplit(request.url or "")
         authority = url.netloc.rpartition("@")[2].lower()
         name = authority.removesuffix(f":{_rules.DEFAULT_PORTS.get(url.scheme)}")
-        if not _rules.is_service(name):
+        timeout = others[1] if len(others) > 1 else options.get("timeout")
+        if not _rules.is_service(name) or (
+            name != authority and not self._status.knows(name, _seconds(timeout))
+        ):
             return self._given.send(request, *others, **options)
         options.update(zip(("stream", "timeout", "verify", "cert"), others), proxies=None)
         call = _Call(self._direct, request, name, options)
         try:
             with self._lookups.borrow(name) as lookup:
-                seconds = _seconds(options.get("timeout"))
+                attempt = functools.partial(call.attempt, self._status)
                 answer = lookup.call(
-                    call.attempt, is_idempotent=call.is_idempotent, timeout=seconds
+                    attempt, is_idempotent=call.is_idempotent, timeout=_seconds(timeout)
                 )
         except (NotSent, NoAnswer) as error:
             if call.busy_answer is None:
@@ -160,13 +177,17 @@ class _Call:
         self.is_idempotent = size is not None and given.method in _rules.IDEMPOTENT_METHODS
         self.busy_answer: requests.Response | None = None  # The 503 of the last attempt.
 
-    def attempt(self, instance: Instance) -> requests.Response:
+    def attempt(self, status: DaemonStatus, instance: Instance) -> requests.Response:
         if self.busy_answer is not None:
             self.busy_answer.close()
             self.busy_answer = None
         token = _attempt.set(attempt := _Attempt(instance, self._has_small_body))
         try:
-            answer = self._adapter.send(self._request, **self._options)
+            with Unanswered(status, self._request.method) as waiting:
+                answer = self._adapter.send(self._request, **self._options)
+            if waiting.is_ended:
+                answer.close()
+                raise requests.ConnectionError(FAILS_CHECKS)
             answer.raw.enforce_content_length = True  # urllib3 1.26 accepts a body that was cut.
             if not self._options.get("stream"):
                 answer.content  # An instance can also fail after the head of its answer.
