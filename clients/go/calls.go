@@ -152,6 +152,7 @@ func (l *Lookup) awaitList(ctx context.Context) error {
 		ctx, cancel = context.WithTimeout(ctx, s.http.Timeout)
 		defer cancel()
 	}
+	defer l.list.limitHold(ctx).Stop()
 	err := l.wait(ctx, func() bool { return l.list.version > 0 })
 	if err != nil && err == ctx.Err() {
 		return s.unavailable(fmt.Errorf("no list of '%s' has arrived: %w", l.list.service, err))
@@ -179,7 +180,12 @@ func (a *attempts) next(ctx context.Context, last *Instance, err error) (picked 
 	return picked
 }
 
-// repeat needs the mutex, as pick does.
+// canRepeatUnlisted needs the mutex, as repeat and pick do. Such a repetition costs no budget.
+func (a *attempts) canRepeatUnlisted() bool {
+	return a.kind == Idempotent && a.repetitions < repetitionsMax && len(a.tried) < attemptsMax &&
+		a.list.pick(a.tried) != nil
+}
+
 func (a *attempts) repeat(last *Instance) *Instance {
 	spent := a.list.spent
 	if a.list.has(last.target()) {

@@ -148,6 +148,9 @@ func (e *exchange) send(ctx context.Context, instance *Instance) outcome {
 		}
 	}
 	a.watch = watch{instance: instance, dial: e.route.dial, scheme: a.url.Scheme, cancel: cancel}
+	if method := request.Method; method == "" || method == "GET" || method == "HEAD" {
+		a.watch.read = &e.attempts
+	}
 	response, err := e.sendWatched(request, a)
 	if a.isConnected.Load() {
 		e.isBodyTaken.Store(true)
@@ -165,13 +168,13 @@ func (e *exchange) send(ctx context.Context, instance *Instance) outcome {
 	return outcome{response, err}
 }
 
-// sendWatched fails if the host is lost before the answer begins.
+// sendWatched fails if its watch ends it before the answer begins.
 func (e *exchange) sendWatched(request *http.Request, a *attempt) (*http.Response, error) {
 	e.list.beginWatch(&a.watch)
 	response, err := e.route.pool.RoundTrip(request)
-	if e.list.endWatch(&a.watch) {
+	if reason := e.list.endWatch(&a.watch); reason != nil {
 		outcome{response: response}.discard()
-		return nil, errHostLost
+		return nil, reason
 	}
 	if err != nil {
 		a.watch.cancel()

@@ -5,19 +5,27 @@ import (
 	"encoding/json"
 	"fmt"
 	"sort"
+	"sync/atomic"
 	"time"
 )
 
 // A lookup takes the saved list if the daemon has sent none for so long.
 const firstListWaitMax = time.Second
 
+// A saved list that nobody has followed may have missed a drain, so it waits for a daemon that may
+// be restarting. All lookups of a process share one such wait.
+const restartWaitMax = 4 * time.Second
+
+var restartWaitBegunAt atomic.Pointer[time.Time]
+
 // list is the part that equal lookups share. Its mutex is never held during a request.
 type list struct {
 	part
-	service  string
-	wanted   object
-	inserted chan struct{} // Closed when the daemon has the part, or is away.
-	filled   chan struct{} // Closed by the first item, or by the saved list.
+	service   string
+	createdAt time.Time
+	wanted    object
+	inserted  chan struct{} // Closed when the daemon has the part, or is away.
+	filled    chan struct{} // Closed by the first item, or by the saved list.
 
 	sorted        []Instance // Replaced, never changed.
 	available     []Instance // The same, also with those that this host avoids.
@@ -27,6 +35,8 @@ type list struct {
 	asSent        map[string]json.RawMessage // By key, also with unknown fields.
 	saved         savedList
 	hasTriedSaved bool
+	isHeld        bool // The saved list waits for the daemon.
+	isHoldOver    bool
 
 	failedAt map[target]time.Time // Only of listed instances.
 	watches  map[*watch]struct{}  // One for each unanswered request of a transport.
@@ -67,6 +77,7 @@ func (l *list) awaitFirst(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.session.http.Timeout)
 	defer cancel()
+	defer l.limitHold(ctx).Stop()
 	select {
 	case <-l.inserted:
 	case <-l.filled:
@@ -80,6 +91,28 @@ func (l *list) awaitFirst(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+	_ = l.wait(ctx, func() bool { return !l.isHeld || l.version > 0 }) // Lookup reads the errors.
+}
+
+// limitHold leaves the caller half of its time for the saved list. The context has a deadline.
+func (l *list) limitHold(ctx context.Context) *time.Timer {
+	deadline, _ := ctx.Deadline()
+	return time.AfterFunc(time.Until(deadline)/2, l.endHold)
+}
+
+func (l *list) endHold() {
+	wasHeld := false
+	if l.read(func() { wasHeld, l.isHoldOver = l.isHeld, true }); wasHeld {
+		l.takeSaved()
+	}
+}
+
+func (l *list) markFollowed() {
+	l.read(func() {
+		if l.source != nil && l.err == nil {
+			l.saved.markFollowed()
+		}
+	})
 }
 
 func (l *list) takeSavedIfLate() {
@@ -102,7 +135,16 @@ func (l *list) takeSaved() {
 		if l.version > 0 || l.err != nil || l.hasTriedSaved {
 			return
 		}
-		l.hasTriedSaved = true
+		if !l.isHoldOver && l.saved.isUnfollowed() {
+			begunAt := l.createdAt
+			restartWaitBegunAt.CompareAndSwap(nil, &begunAt)
+			if left := restartWaitMax - time.Since(*restartWaitBegunAt.Load()); left > 0 {
+				l.isHeld = true
+				time.AfterFunc(left, l.endHold)
+				return
+			}
+		}
+		l.hasTriedSaved, l.isHeld = true, false
 		if instances := l.saved.load(); instances != nil {
 			l.replace(instances)
 		}

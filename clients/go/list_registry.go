@@ -27,7 +27,7 @@ type holder struct {
 // open does not wait.
 func (r *listRegistry) open(ctx context.Context, name string, tags []string) *Lookup {
 	tags = sortedSet(tags)
-	key := fmt.Sprintf("%q%q", name, tags)
+	key := keyOfList(name, tags)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	l := r.byKey[key]
@@ -42,6 +42,20 @@ func (r *listRegistry) open(ctx context.Context, name string, tags []string) *Lo
 	}
 	h.count++
 	return &Lookup{list: l, holder: h, registry: r, closed: make(chan struct{})}
+}
+
+func keyOfList(name string, sortedTags []string) string {
+	return fmt.Sprintf("%q%q", name, sortedTags)
+}
+
+// hasInstances opens no lookup.
+func (r *listRegistry) hasInstances(name string) (hasSome bool) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if l := r.byKey[keyOfList(name, nil)]; l != nil {
+		l.read(func() { hasSome = len(l.available) > 0 })
+	}
+	return hasSome
 }
 
 func (r *listRegistry) release(l *list, h *holder) {
@@ -68,16 +82,17 @@ func (r *listRegistry) dropAtEnd(l *list, h *holder) {
 // add needs the mutex, as drop does.
 func (r *listRegistry) add(key, name string, tags []string) *list {
 	l := &list{
-		service:  name,
-		wanted:   object{"name": name, "tags": tags},
-		inserted: make(chan struct{}),
-		filled:   make(chan struct{}),
-		failedAt: map[target]time.Time{},
-		watches:  map[*watch]struct{}{},
-		isProbed: map[target]bool{},
-		saved:    savedList{savedLists: r.saved, key: key},
-		key:      key,
-		holders:  map[<-chan struct{}]*holder{},
+		service:   name,
+		createdAt: time.Now(),
+		wanted:    object{"name": name, "tags": tags},
+		inserted:  make(chan struct{}),
+		filled:    make(chan struct{}),
+		failedAt:  map[target]time.Time{},
+		watches:   map[*watch]struct{}{},
+		isProbed:  map[target]bool{},
+		saved:     savedList{savedLists: r.saved, key: key},
+		key:       key,
+		holders:   map[<-chan struct{}]*holder{},
 	}
 	r.byKey[key] = l
 	r.session.prepare("lookups", &l.part, l)

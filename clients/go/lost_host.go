@@ -25,7 +25,8 @@ type watch struct {
 	dial     dialer
 	scheme   string
 	cancel   context.CancelFunc
-	isLost   bool
+	read     *attempts // Nil unless it is a GET or HEAD.
+	reason   error     // Why it was ended.
 }
 
 func (l *list) beginWatch(w *watch) {
@@ -35,12 +36,12 @@ func (l *list) beginWatch(w *watch) {
 	})
 }
 
-func (l *list) endWatch(w *watch) (isLost bool) {
+func (l *list) endWatch(w *watch) (reason error) {
 	l.read(func() {
 		delete(l.watches, w)
-		isLost = w.isLost
+		reason = w.reason
 	})
-	return isLost
+	return reason
 }
 
 // probeIfUnlisted needs the mutex. All attempts at one instance share one goroutine.
@@ -57,6 +58,7 @@ func (l *list) probe(at target, dial dialer, scheme string) {
 	defer cancel()
 	results := make(chan bool)
 	connect := func() {
+		go l.endReadsIfFailing(ctx, at)
 		select {
 		case results <- isUnreachable(ctx, dial, address):
 		case <-ctx.Done():
@@ -88,7 +90,7 @@ func (l *list) updateWatches(at target, isLost bool) (mustContinue bool) {
 			switch {
 			case isListed || each.instance.target() != at:
 			case isLost:
-				each.isLost = true
+				each.reason = errHostLost
 				each.cancel()
 			default:
 				mustContinue = true

@@ -100,6 +100,24 @@ func (f savedFolder) write(name string, content []byte) error {
 	return sweepErr
 }
 
+// hasRecent reports whether the file is there, and younger than ageMax.
+func (f savedFolder) hasRecent(name string, ageMax time.Duration) (bool, error) {
+	path, err := f.pathOf(name)
+	if err != nil {
+		return false, allowMissingFile(err)
+	}
+	info, err := os.Stat(path)
+	return err == nil && time.Since(info.ModTime()) < ageMax, allowMissingFile(err)
+}
+
+func (f savedFolder) writeEmpty(name string) error {
+	path, err := f.pathOf(name)
+	if err != nil {
+		return allowMissingFile(err)
+	}
+	return os.WriteFile(path, nil, 0o600)
+}
+
 func (f savedFolder) touch(name string) error {
 	path, err := f.pathOf(name)
 	if err != nil {

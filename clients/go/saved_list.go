@@ -10,7 +10,11 @@ import (
 	"time"
 )
 
-const savedRenewalInterval = time.Minute
+const (
+	savedRenewalInterval = time.Minute
+	markAgeMax           = 5 * time.Second
+	markSuffix           = ".followed"
+)
 
 // savedLists is what the saved lists of one client share.
 type savedLists struct {
@@ -83,10 +87,31 @@ func (s *savedList) renew() {
 	s.report(err)
 }
 
+// markFollowed says that a process has followed the list until the daemon went.
+func (s *savedList) markFollowed() {
+	if s.content != nil {
+		s.report(s.folder.writeEmpty(s.name + markSuffix))
+	}
+}
+
+func (s *savedList) exists() bool { return s.locate() && s.hasRecent(s.name, savedAgeMax) }
+
+// isUnfollowed reports whether there is a list that may have missed changes.
+func (s *savedList) isUnfollowed() bool {
+	return s.exists() && !s.hasRecent(s.name+markSuffix, markAgeMax)
+}
+
+func (s *savedList) hasRecent(name string, ageMax time.Duration) bool {
+	isThere, err := s.folder.hasRecent(name, ageMax)
+	s.report(err)
+	return isThere
+}
+
 // delete prefers the known name, because the token may have been replaced since the last write.
 func (s *savedList) delete() {
 	if s.content = nil; s.name != "" || s.locate() {
 		s.report(s.folder.remove(s.name))
+		s.report(s.folder.remove(s.name + markSuffix))
 	}
 }
 

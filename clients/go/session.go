@@ -283,6 +283,13 @@ func (s *session) drop(err error) (wasReady bool) {
 			p.read(p.kind.refused)
 			return true
 		})
+	} else if status == 0 && err != ErrClosed {
+		s.parts.Range(func(_, each any) bool {
+			if l, isList := each.(*part).kind.(*list); isList {
+				l.markFollowed()
+			}
+			return true
+		})
 	}
 	var before error
 	s.update(func() { before, wasReady, s.failure, s.isReady = s.failure, s.isReady, err, false })

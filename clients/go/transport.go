@@ -18,12 +18,14 @@ const (
 )
 
 // Transport lets an http.Client call services by name, as in http://web/orders. A host without a
-// dot, other than localhost, is a service if it has no port or the default one. Requests to it
+// dot, other than localhost, is a service if it has no port. With the default port written out,
+// it is a service only if the daemon or a saved list knows that name. Requests to a service
 // follow the rules of Lookup.Call, and use the settings of base except for its proxy. Other
 // requests go to base; nil stands for http.DefaultTransport. The result keeps connections and
 // lookups, so make it once.
 func (c *Client) Transport(base *http.Transport) http.RoundTripper {
 	t := &transport{lists: c.lists, others: base, settings: base, routes: map[string]*route{}}
+	t.known.lists = c.lists
 	if base == nil {
 		t.others = http.DefaultTransport
 		if t.settings, _ = t.others.(*http.Transport); t.settings == nil {
@@ -35,6 +37,7 @@ func (c *Client) Transport(base *http.Transport) http.RoundTripper {
 
 type transport struct {
 	lists    *listRegistry
+	known    knownNames
 	others   http.RoundTripper
 	settings *http.Transport
 
@@ -53,10 +56,14 @@ type route struct {
 }
 
 func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
-	if !isService(request.URL) {
+	if !mayBeService(request.URL) {
 		return t.others.RoundTrip(request)
 	}
-	r := t.acquire(strings.ToLower(request.URL.Hostname()))
+	name := strings.ToLower(request.URL.Hostname())
+	if request.URL.Port() != "" && !t.known.has(request.Context(), name) {
+		return t.others.RoundTrip(request)
+	}
+	r := t.acquire(name)
 	defer func() {
 		t.mutex.Lock()
 		defer t.mutex.Unlock()
@@ -79,7 +86,7 @@ func (t *transport) CloseIdleConnections() {
 	}
 }
 
-func isService(u *url.URL) bool {
+func mayBeService(u *url.URL) bool {
 	if u == nil || u.Scheme != "http" && u.Scheme != "https" {
 		return false
 	}
