@@ -1,5 +1,6 @@
 import { buffer } from "node:stream/consumers";
 import { Attempts } from "./balancer.js";
+import { type DaemonStatus, FAILING_INTERVAL_MS } from "./daemon_status.js";
 import { NoAnswer, NotSent, toError } from "./errors.js";
 import { CONNECT_MS, type Target, tryToConnect, watchHost } from "./host_probe.js";
 import type { SharedList } from "./shared_lists.js";
@@ -28,6 +29,7 @@ interface Attempt {
   abort?: Abort;
   cancelTimer?: () => void;
   stopProbe?: () => void;
+  failingTimer?: ReturnType<typeof setInterval>;
 }
 
 /** One request of fetch to a service. It has one attempt at a time. */
@@ -39,6 +41,7 @@ export class FetchCall {
 
   constructor(
     private readonly list: SharedList,
+    private readonly status: DaemonStatus,
     private readonly dispatcher: Dispatcher,
     private options: DispatchOptions,
     private readonly handler: DispatchHandler,
@@ -122,7 +125,7 @@ export class FetchCall {
     if (attempt === this.#current && !attempt.abort) this.#tryAnother(attempt, new NotSent());
   }
 
-  /** An instance that has left the list may be draining, so only a lost host ends its attempt. */
+  /** An instance that has left the list may be draining, so that alone ends no attempt. */
   #probeIfUnlisted(): void {
     const attempt = this.#current;
     if (!attempt) return;
@@ -130,6 +133,16 @@ export class FetchCall {
     attempt.stopProbe ??= watchHost(this.#targetOf(attempt.instance), () =>
       this.#failed(attempt, new Error("its host is lost")),
     );
+    if (attempt.failingTimer || !["GET", "HEAD"].includes(this.options.method)) return;
+    const check = () => void this.#replaceIfFailing(attempt);
+    attempt.failingTimer = setInterval(check, FAILING_INTERVAL_MS).unref();
+    check();
+  }
+
+  async #replaceIfFailing(attempt: Attempt): Promise<void> {
+    const isFailing = await this.status.isFailing(attempt.instance);
+    // Without the timer, it has been answered, abandoned or listed again.
+    if (isFailing && attempt.failingTimer) this.#tryAnother(attempt, new NoAnswer());
   }
 
   /** False if no other attempt may follow. */
@@ -206,7 +219,8 @@ export class FetchCall {
 
 function stopProbe(attempt: Attempt): void {
   attempt.stopProbe?.();
-  attempt.stopProbe = undefined;
+  clearInterval(attempt.failingTimer);
+  attempt.stopProbe = attempt.failingTimer = undefined;
 }
 
 function lengthOf(headers: Record<string, string>): number {

@@ -7,6 +7,7 @@ import type { ListStore } from "./platform.js";
 
 // All libraries have these values: see "Saved lists" in clients/conformance/README.md.
 const AGE_MS_MAX = 3_600_000;
+const MARK_MS_MAX = 5000;
 const BYTES_MAX = 16 << 20;
 // GRAPEVINE_LISTS can name a folder with other files, which must stay.
 const OWN_FILE = /^[0-9a-f]{32,64}\.json/;
@@ -63,7 +64,29 @@ export class ListFolder implements ListStore {
   }
 
   delete(key: string): void {
-    if (this.#exists()) fs.rmSync(this.#pathOf(key), { force: true });
+    if (!this.#exists()) return;
+    for (const path of [this.#pathOf(key), this.#markOf(key)]) fs.rmSync(path, { force: true });
+  }
+
+  has(key: string): boolean {
+    return this.#hasRecent(this.#pathOf(key), AGE_MS_MAX);
+  }
+
+  markFollowed(key: string): void {
+    if (this.has(key)) fs.writeFileSync(this.#markOf(key), "");
+  }
+
+  isFollowed(key: string): boolean {
+    return this.#hasRecent(this.#markOf(key), MARK_MS_MAX);
+  }
+
+  #hasRecent(path: string, ageMsMax: number): boolean {
+    const found = this.#exists() && fs.statSync(path, { throwIfNoEntry: false });
+    return !!found && Date.now() - found.mtimeMs < ageMsMax;
+  }
+
+  #markOf(key: string): string {
+    return `${this.#pathOf(key)}.followed`;
   }
 
   #pathOf(key: string): string {

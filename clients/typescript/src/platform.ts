@@ -25,6 +25,10 @@ export interface ListStore {
   /** Sets its age to zero, or writes it if it is gone. */
   renew(key: string, content: string): void;
   delete(key: string): void;
+  has(key: string): boolean;
+  /** Says that a process has followed the list until the daemon went. */
+  markFollowed(key: string): void;
+  isFollowed(key: string): boolean;
 }
 
 export interface Platform {

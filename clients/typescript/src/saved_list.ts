@@ -53,17 +53,31 @@ export class SavedList {
     this.#use(this.http.listStore, (store) => store.renew(this.key, this.#content));
   }
 
+  exists(): boolean {
+    return !!this.#use(this.http.listStore, (store) => store.has(this.key));
+  }
+
+  markFollowed(): void {
+    this.#use(this.#store, (store) => store.markFollowed(this.key));
+  }
+
+  /** Whether there is a list that may have missed changes. */
+  isUnfollowed(): boolean {
+    return this.exists() && !this.#use(this.#store, (store) => store.isFollowed(this.key));
+  }
+
   delete(): void {
     this.#renewAt = Infinity;
     this.#use(this.#store ?? this.http.listStore, (store) => store.delete(this.key));
   }
 
-  #use(store: ListStore | undefined, action: (store: ListStore) => void): void {
-    if (!store) return;
+  #use<T>(store: ListStore | undefined, action: (store: ListStore) => T): T | undefined {
+    if (!store) return undefined;
     try {
-      action((this.#store = store));
+      return action((this.#store = store));
     } catch (error) {
       this.report(error);
+      return undefined;
     }
   }
 }

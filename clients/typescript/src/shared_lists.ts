@@ -8,6 +8,12 @@ import { msUntil, runAt } from "./waiting.js";
 import { readInstance, type WireItem } from "./wire.js";
 
 const FIRST_LIST_MS = 1000; // If the daemon sends no list for so long, the saved one is used.
+const RESTART_WAIT_MS = 4000;
+
+/** All lookups of a process share one wait for a daemon that may be restarting. */
+let restartDeadline: number | undefined;
+
+const keyOf = (name: string, sortedTags: string[]) => JSON.stringify([name, sortedTags]);
 
 /** It counts its users and has no reference to them, so an unclosed lookup keeps no memory. */
 export class SharedList extends Part {
@@ -20,6 +26,7 @@ export class SharedList extends Part {
   /** The daemon has the part, or is away and the saved list was tried. */
   #isAdded = false;
   #savedAttempt?: Promise<void>;
+  readonly #createdAt = performance.now();
   readonly #cancelTimer = runAt(performance.now() + FIRST_LIST_MS, () => void this.#takeSaved());
   readonly #stopWatching = this.session.watch(() => void this.#followSession());
 
@@ -109,6 +116,7 @@ export class SharedList extends Part {
   async #add(): Promise<void> {
     await this.session.add(this);
     await this.#followSession(); // The stream may have failed before this list was made.
+    await this.#savedAttempt;
     this.#isAdded = true;
     this.changed.notify();
   }
@@ -118,12 +126,14 @@ export class SharedList extends Part {
     if (failure instanceof Refused) {
       if (failure.status === 401 || failure.status === 403) this.saved.delete();
     } else if (failure) {
+      if (this.#listedInSession && !this.session.http.isClosed) this.saved.markFollowed();
       await this.#takeSaved();
     }
   }
 
   #takeSaved(): Promise<void> {
-    return (this.#savedAttempt ??= this.session.http.searched().then(() => {
+    return (this.#savedAttempt ??= this.session.http.searched().then(async () => {
+      if (!this.version && !this.error && this.saved.isUnfollowed()) await this.#waitForRestart();
       if (this.version || this.error) return;
       const instances = this.saved.load();
       if (!instances.length) return;
@@ -131,6 +141,13 @@ export class SharedList extends Part {
       this.version++;
       this.changed.notify();
     }));
+  }
+
+  /** The caller keeps half of its time for the saved list. */
+  async #waitForRestart(): Promise<void> {
+    restartDeadline ??= this.#createdAt + RESTART_WAIT_MS;
+    const deadline = Math.min(restartDeadline, this.#createdAt + this.session.http.timeoutMs / 2);
+    await this.changed.until(() => this.version || this.error, msUntil(deadline));
   }
 
   #staleError(): Unavailable {
@@ -144,19 +161,32 @@ export class SharedLists {
   readonly #byKey = new Map<string, SharedList>();
   #hasReported = false;
 
-  constructor(private readonly session: Session) {}
+  constructor(readonly session: Session) {}
 
   /** The caller must release the list. */
   acquire(name: string, tags: string[]): SharedList {
     tags = [...new Set(tags)].sort();
-    const key = JSON.stringify([name, tags]);
+    const key = keyOf(name, tags);
     let list = this.#byKey.get(key);
     if (!list) {
-      const saved = new SavedList(this.session.http, key, (error) => this.#reportOnce(error));
+      const saved = this.#savedList(key);
       list = new SharedList(this.session, name, tags, saved, () => this.#byKey.delete(key));
       this.#byKey.set(key, list);
     }
     return list.acquire();
+  }
+
+  /** It opens no lookup. */
+  hasInstances(name: string): boolean {
+    return !!this.#byKey.get(keyOf(name, []))?.balancer.byKey.size;
+  }
+
+  hasSaved(name: string): boolean {
+    return this.#savedList(keyOf(name, [])).exists();
+  }
+
+  #savedList(key: string): SavedList {
+    return new SavedList(this.session.http, key, (error) => this.#reportOnce(error));
   }
 
   #reportOnce(cause: unknown): void {
