@@ -19,7 +19,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The attempts of one request to a service, one at a time. An instance that has left the list may
- * be draining, so its attempt ends early only if a probe finds that its host is lost.
+ * be draining, so its attempt ends early only if a probe finds that its host is lost, or if it is a
+ * read and the instance fails its checks.
  */
 final class HttpCall<T> {
   // The application sees nothing of these before the body is complete, so a repetition is safe.
@@ -32,6 +33,7 @@ final class HttpCall<T> {
   private final TimeLimit listLimit;
   private final Attempts attempts;
   private final HostProbes probes;
+  private final DaemonStatus status;
   private final CompletableFuture<HttpResponse<T>> result = new CompletableFuture<>();
   private final List<HttpAttempt<T>> begun = new ArrayList<>();
   // The attempt whose answer counts, or null. The stream's thread reads it without the lock.
@@ -43,9 +45,16 @@ final class HttpCall<T> {
    * It closes the lookup at its end. The timeout bounds the wait for a list if the request has
    * none.
    */
-  HttpCall(HttpClient client, HostProbes probes, HttpHop<T> hop, Lookup lookup, Duration timeout) {
+  HttpCall(
+      HttpClient client,
+      HostProbes probes,
+      DaemonStatus status,
+      HttpHop<T> hop,
+      Lookup lookup,
+      Duration timeout) {
     this.client = client;
     this.probes = probes;
+    this.status = status;
     this.hop = hop;
     list = lookup.list;
     firstInstances = list.balancer.instances();
@@ -95,6 +104,7 @@ final class HttpCall<T> {
   }
 
   private void awaitList() throws InterruptedException {
+    list.limitHold(listLimit);
     synchronized (list.lock) {
       while (list.version == 0 && list.error == null && !listLimit.isOver()) {
         TimeUnit.NANOSECONDS.timedWait(list.lock, listLimit.nanosLeft());
@@ -141,6 +151,19 @@ final class HttpCall<T> {
     if (attempt == null || list.balancer.isListed(attempt.instance)) return;
     if (attempt.isProbed.getAndSet(true)) return;
     probes.isLost(attempt.instance).thenAcceptAsync(isLost -> probed(attempt, isLost));
+    if (!hop.isRead() || attempt.hasHead) return;
+    status
+        .isFailing(attempt.instance)
+        .thenAcceptAsync(
+            isFailing -> {
+              if (isFailing && replaceUnanswered(attempt)) attempt.cancel();
+            });
+  }
+
+  private synchronized boolean replaceUnanswered(HttpAttempt<T> attempt) {
+    if (running != attempt || attempt.hasHead) return false;
+    attempts.afterNoAnswer(attempt.instance).ifPresent(this::startLater);
+    return running != attempt;
   }
 
   private void probed(HttpAttempt<T> attempt, boolean isLost) {
@@ -200,7 +223,7 @@ final class HttpCall<T> {
     var next = attempts.afterNoAnswer(attempt.instance);
     if (next.isPresent() || begun.size() > 1 || attempt.hasHead || hop.limit.isOver()) return next;
     // The only instance may have closed an idle connection. The JDK then repeats GET and HEAD.
-    if (attempt.isHostLost || List.of("GET", "HEAD").contains(hop.request.method())) return next;
+    if (attempt.isHostLost || hop.isRead()) return next;
     return Optional.of(attempt.instance).filter(attempts::chargeRepetition);
   }
 

@@ -35,6 +35,7 @@ final class HttpHop<T> {
   final PushPromiseHandler<T> pushes; // May be null.
   private final HttpClient settings;
   TimeLimit limit;
+  boolean isService; // It is set before the request is sent.
   private HttpResponse<T> previous;
   private URI answeredAt; // With the address of the instance.
   private int number = 1;
@@ -68,6 +69,16 @@ final class HttpHop<T> {
     this.handler = Objects.requireNonNull(handler);
     this.pushes = pushes;
     limit = TimeLimit.after(request.timeout().orElse(Part.FOREVER));
+  }
+
+  boolean isRead() {
+    return request.method().equals("GET") || request.method().equals("HEAD");
+  }
+
+  /** The request for an ordinary host, with the time that is left. */
+  HttpRequest plainRequest() {
+    var copy = HttpRequest.newBuilder(request, (name, value) -> true);
+    return timeLeft().map(left -> copy.timeout(left).build()).orElse(request);
   }
 
   boolean isIdempotent() {
@@ -106,7 +117,6 @@ final class HttpHop<T> {
 
   HttpResponse<T> answered(HttpResponse<T> response) {
     answeredAt = response.uri();
-    boolean isService = ServiceHttpClient.isService(request.uri());
     var named = isService ? request : response.request();
     return new Answer<>(
         response.statusCode(),
@@ -122,7 +132,7 @@ final class HttpHop<T> {
   /** Where an answer leads, or null if the caller gets it. */
   URI redirect(int status, HttpHeaders headers) {
     if (settings.followRedirects() == HttpClient.Redirect.NEVER || number == HOPS_MAX) return null;
-    if (!REDIRECTS.contains(status) || !ServiceHttpClient.isService(request.uri())) return null;
+    if (!REDIRECTS.contains(status) || !isService) return null;
     if (!becomesGet(status) && !HttpBody.isReplayable(request)) return null;
     try {
       URI base = request.uri().getRawPath().isEmpty() ? request.uri().resolve("/") : request.uri();

@@ -23,7 +23,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /** The files of saved lists, as one client sees them. Its first failure is logged. */
 final class ListFolder {
   private static final Duration AGE_MAX = Duration.ofHours(1);
+  private static final Duration MARK_AGE_MAX = Duration.ofSeconds(5);
   private static final int FILE_BYTES_MAX = 16 << 20;
+  private static final String MARK_SUFFIX = ".followed";
   private static final AtomicBoolean IS_SWEPT = new AtomicBoolean();
   final boolean isEnabled;
   private final String given = System.getenv().getOrDefault("GRAPEVINE_LISTS", "");
@@ -48,6 +50,26 @@ final class ListFolder {
     } catch (IOException | NoSuchAlgorithmException | RuntimeException failure) {
       if (!hasWarned.getAndSet(true)) Session.warn("cannot use saved lists: " + failure);
     }
+  }
+
+  boolean has(ServiceList.Key key) {
+    return hasRecent(key, "", AGE_MAX);
+  }
+
+  /** Says that a process has followed the list until the daemon went. */
+  void markFollowed(ServiceList.Key key) {
+    with(key, file -> Files.writeString(Path.of(file + MARK_SUFFIX), ""));
+  }
+
+  boolean isFollowed(ServiceList.Key key) {
+    return hasRecent(key, MARK_SUFFIX, MARK_AGE_MAX);
+  }
+
+  private boolean hasRecent(ServiceList.Key key, String suffix, Duration ageMax) {
+    long oldestMs = System.currentTimeMillis() - ageMax.toMillis();
+    var isRecent = new AtomicBoolean();
+    with(key, file -> isRecent.set(new File(file + suffix).lastModified() > oldestMs));
+    return isRecent.get();
   }
 
   /** Null if the file is missing or too old. */

@@ -7,7 +7,7 @@ import java.util.Set;
 
 /** Counts the open lookups of each list. It keeps no reference to them, and waits for no daemon. */
 final class Lookups {
-  private final Session session;
+  final Session session;
   private final ListFolder folder;
   private final Map<ServiceList.Key, ServiceList> lists = new HashMap<>();
 
@@ -27,6 +27,16 @@ final class Lookups {
       lists.put(key, list);
     }
     return share(list);
+  }
+
+  /** It opens no lookup. */
+  synchronized boolean hasInstances(String service) {
+    ServiceList list = lists.get(new ServiceList.Key(service, Set.of()));
+    return list != null && !list.available.isEmpty();
+  }
+
+  boolean hasSaved(String service) {
+    return folder.has(new ServiceList.Key(service, Set.of()));
   }
 
   /** The list must not have lost its last lookup. */

@@ -33,6 +33,15 @@ final class SavedList {
     return instances;
   }
 
+  synchronized void markFollowed() {
+    if (!instances.isEmpty()) folder.markFollowed(key);
+  }
+
+  /** Whether there is a list that may have missed changes. */
+  boolean isUnfollowed() {
+    return folder.has(key) && !folder.isFollowed(key);
+  }
+
   /** Keeps the file of a list that is in use from expiring. */
   void noteUse() {
     if (System.nanoTime() - touchAtNanos >= 0) touch();

@@ -20,14 +20,17 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 
 /**
  * Sends a request for {@code http://web/orders} to an instance of the service web, and to another
  * one if that fails and a repetition is safe. A host with a dot, one with another port than the
- * default of its scheme, and localhost are no services. Threads can share it.
+ * default of its scheme, and localhost are no services. With the default port written out, the
+ * daemon or a saved list must know the name. Threads can share it.
  */
 @SuppressWarnings("exports") // Applications that do not use this class need no java.net.http.
 public final class ServiceHttpClient extends HttpClient implements AutoCloseable {
@@ -37,6 +40,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   private final HttpClient plain;
   private final HttpClient direct;
   private final HostProbes probes = new HostProbes();
+  private final DaemonStatus status;
   private final Map<String, Lookup> recent = new LinkedHashMap<>(16, 0.75f, true);
   private boolean isClosed;
 
@@ -44,6 +48,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   public ServiceHttpClient(Client client, HttpClient http) {
     this.client = client;
     plain = http;
+    status = new DaemonStatus(client.lookups);
     // This client follows no redirects: a failure to connect after one would look like a request
     // that was never sent. A proxy would hide such failures.
     var builder = newBuilder().version(http.version()).proxy(Builder.NO_PROXY);
@@ -57,12 +62,16 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   @Override
   public <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> handler)
       throws IOException, InterruptedException {
-    if (!isService(request.uri())) return plain.send(request, handler);
+    if (!mayBeService(request.uri())) return plain.send(request, handler);
     var hop = new HttpHop<>(plain, request, handler, null);
     while (true) {
+      try {
+        hop.isService = isService(hop).get();
+      } catch (ExecutionException failed) {
+        throw new IOException(failed.getCause());
+      }
       var response =
-          hop.answered(
-              isService(hop.request.uri()) ? call(hop).send() : plain.send(hop.request, handler));
+          hop.answered(hop.isService ? call(hop).send() : plain.send(hop.plainRequest(), handler));
       hop = hop.next(response);
       if (hop == null) return response;
     }
@@ -77,7 +86,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   @Override
   public <T> CompletableFuture<HttpResponse<T>> sendAsync(
       HttpRequest request, BodyHandler<T> handler, PushPromiseHandler<T> pushes) {
-    if (!isService(request.uri())) return plain.sendAsync(request, handler, pushes);
+    if (!mayBeService(request.uri())) return plain.sendAsync(request, handler, pushes);
     var result = new Cancellable<HttpResponse<T>>(null);
     follow(new HttpHop<>(plain, request, handler, pushes), result);
     return result;
@@ -141,7 +150,17 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
     return plain.newWebSocketBuilder();
   }
 
-  static boolean isService(URI uri) {
+  /** The request keeps half of its time. */
+  private CompletableFuture<Boolean> isService(HttpHop<?> hop) {
+    URI uri = hop.request.uri();
+    boolean isPossible = mayBeService(uri);
+    if (!isPossible || uri.getPort() < 0) return CompletableFuture.completedFuture(isPossible);
+    return status
+        .knows(uri.getHost().toLowerCase(Locale.ROOT))
+        .completeOnTimeout(false, hop.limit.nanosLeft() / 2, TimeUnit.NANOSECONDS);
+  }
+
+  private static boolean mayBeService(URI uri) {
     String host = uri.getHost();
     if (host == null) return false;
     int port = uri.getPort();
@@ -150,11 +169,24 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   }
 
   private <T> void follow(HttpHop<T> hop, CompletableFuture<HttpResponse<T>> result) {
+    isService(hop)
+        .thenAccept(
+            isService -> {
+              hop.isService = isService;
+              if (!result.isDone()) sendHop(hop, result);
+            })
+        .whenComplete(
+            (nothing, failure) -> {
+              if (failure != null) result.completeExceptionally(failure);
+            });
+  }
+
+  private <T> void sendHop(HttpHop<T> hop, CompletableFuture<HttpResponse<T>> result) {
     try {
       var running =
-          isService(hop.request.uri())
+          hop.isService
               ? call(hop).sendAsync()
-              : plain.sendAsync(hop.request, hop.handler, hop.pushes);
+              : plain.sendAsync(hop.plainRequest(), hop.handler, hop.pushes);
       result.whenComplete(
           (response, failure) -> {
             if (!running.isDone()) running.cancel(true);
@@ -186,7 +218,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
               + " name of DNS");
     }
     try {
-      return new HttpCall<>(direct, probes, hop, open(name), client.timeout());
+      return new HttpCall<>(direct, probes, status, hop, open(name), client.timeout());
     } catch (Closed closed) {
       throw new IOException("the client is closed", closed);
     }

@@ -12,11 +12,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** The part that equal lookups share. */
 final class ServiceList extends Part {
   private static final Duration FIRST_LIST_TIME = Duration.ofSeconds(1);
+  private static final Duration RESTART_TIME = Duration.ofSeconds(4);
+  // All lookups of a process share one wait for a daemon that may be restarting.
+  private static final AtomicReference<TimeLimit> RESTART_LIMIT = new AtomicReference<>();
   final Key key;
+  volatile boolean isHeld; // Nobody has followed the saved list, so it waits for the daemon.
+  private TimeLimit holdLimit = TimeLimit.after(RESTART_TIME);
   final Balancer balancer = new Balancer();
   // One for each running call. They run after each change and at the end, and must not block.
   final Set<Runnable> listeners = ConcurrentHashMap.newKeySet();
@@ -67,6 +73,7 @@ final class ServiceList extends Part {
       action.run();
       return;
     }
+    limitHold(limit);
     var ended = new CompletableFuture<Void>();
     Runnable listener = () -> ended.complete(null);
     listeners.add(listener);
@@ -84,8 +91,16 @@ final class ServiceList extends Part {
   /** Takes the saved list if the daemon sends none within a second. */
   void takeSavedLater() {
     synchronized (lock) {
-      if (version > 0 || error != null) return;
+      if (version > 0 || error != null || isHeld) return;
       savedTimer = session.http.deadline.after(FIRST_LIST_TIME, this::takeSaved);
+    }
+  }
+
+  /** Leaves the caller half of its time for the saved list. */
+  void limitHold(TimeLimit limit) {
+    synchronized (lock) {
+      holdLimit = holdLimit.atMost(limit.left().dividedBy(2));
+      if (isHeld && version == 0 && error == null) hold();
     }
   }
 
@@ -103,7 +118,9 @@ final class ServiceList extends Part {
   @Override
   void streamFailed(int status) {
     if (status == 401 || status == 403) saved.save(List.of());
-    else if (status != 400) takeSaved();
+    else if (status == 400 || error != null || session.http.isClosed) return;
+    else if (listedIn.isEmpty()) takeSaved();
+    else saved.markFollowed();
   }
 
   @Override
@@ -129,13 +146,27 @@ final class ServiceList extends Part {
   private void takeSaved() {
     synchronized (lock) {
       if (version > 0 || error != null || hasReadSaved) return;
+      if (saved.isUnfollowed()) {
+        RESTART_LIMIT.compareAndSet(null, holdLimit);
+        holdLimit = holdLimit.atMost(RESTART_LIMIT.get().left());
+        if (!holdLimit.isOver()) {
+          hold();
+          return;
+        }
+      }
       hasReadSaved = true;
       saved.load().forEach(this::add);
-      if (byKey.isEmpty()) return;
-      publish("");
+      if (!byKey.isEmpty()) publish("");
+      isHeld = false;
       lock.notifyAll();
     }
     session.wakeCallers();
+  }
+
+  private void hold() {
+    isHeld = true;
+    if (savedTimer != null) savedTimer.cancel(false);
+    savedTimer = session.http.deadline.after(holdLimit.left(), this::takeSaved);
   }
 
   private void add(Json sent) {

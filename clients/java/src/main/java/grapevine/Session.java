@@ -90,8 +90,12 @@ final class Session {
 
   /** Waits for the first item while there is a stream. */
   synchronized void awaitList(ServiceList list, TimeLimit limit) {
+    list.limitHold(limit);
     awaitAdded(list, limit);
-    await(this, () -> list.version > 0 || list.error != null || id.isEmpty(), limit);
+    await(
+        this,
+        () -> list.version > 0 || list.error != null || (id.isEmpty() && !list.isHeld),
+        limit);
   }
 
   synchronized void wakeCallers() {
