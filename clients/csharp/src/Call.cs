@@ -43,6 +43,11 @@ namespace Grapevine {
       }
     }
 
+    /// <summary>Whether another attempt would follow the running one, whose instance has left the
+    /// list. Such a repetition costs no budget.</summary>
+    public bool CanRepeatUnlisted() => isIdempotent && repetitions < RepetitionsMax
+      && tried.Count + 1 < AttemptsMax && list.Balancer.Pick(Deadline.NowMs, tried) != null;
+
     private Candidate After(string key, Exception error, Deadline deadline) {
       tried.Add(key);
       if (tried.Count == AttemptsMax || deadline.IsOver) return null;

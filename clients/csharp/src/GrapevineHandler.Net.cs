@@ -9,13 +9,14 @@ using System.Threading.Tasks;
 
 namespace Grapevine {
   /// <summary>Lets an HttpClient call services by name, as in http://web/orders. A host without a
-  /// dot, other than localhost, is a service if its port is the default of the scheme. Other URLs
-  /// pass unchanged.</summary>
+  /// dot, other than localhost, is a service if it has no port. With the default port written out,
+  /// the daemon or a saved list must know that name. Other URLs pass unchanged.</summary>
   public sealed class GrapevineHandler : HttpMessageHandler {
     private readonly LookupTable lookups;
     private readonly SocketsHttpHandler settings;
     private readonly HttpMessageInvoker others;
     private readonly SenderTable instances;
+    private readonly DaemonStatus status;
 
     /// <summary>The settings also apply to services, except for the proxy. Disposing the handler
     /// disposes the settings, but not the client.</summary>
@@ -24,16 +25,17 @@ namespace Grapevine {
       this.settings = settings ??= new();
       _ = settings.CookieContainer; // The first read makes it, and all senders must share one.
       (lookups, others, instances) = (client.Lookups, new(settings), new(settings));
+      status = new(lookups);
     }
 
     protected override Task<HttpResponseMessage> SendAsync(
       HttpRequestMessage request, CancellationToken cancellationToken) =>
-      IsService(request.RequestUri) ? SendByName(request, cancellationToken)
+      MayBeService(request.RequestUri) ? SendByName(request, cancellationToken)
         : others.SendAsync(request, cancellationToken);
 
     protected override HttpResponseMessage Send(
       HttpRequestMessage request, CancellationToken cancellationToken) =>
-      IsService(request.RequestUri)
+      MayBeService(request.RequestUri)
         ? Task.Run(() => SendByName(request, cancellationToken)).GetAwaiter().GetResult()
         : others.Send(request, cancellationToken);
 
@@ -42,7 +44,17 @@ namespace Grapevine {
       base.Dispose(disposing);
     }
 
-    private static bool IsService(Uri uri) =>
+    private async ValueTask<bool> IsService(Uri uri, CancellationToken token) => MayBeService(uri)
+      && (!HasPort(uri) || await status.Knows(uri.Host).WaitAsync(token).ConfigureAwait(false));
+
+    // Uri hides a port that is the default of its scheme.
+    private static bool HasPort(Uri uri) {
+      var rest = uri.OriginalString.AsSpan().TrimStart()[(uri.Scheme.Length + "://".Length)..];
+      var authority = rest.IndexOfAny("/?#") is var end and >= 0 ? rest[..end] : rest;
+      return authority.LastIndexOf(':') > authority.LastIndexOf('@');
+    }
+
+    private static bool MayBeService(Uri uri) =>
       uri is { IsAbsoluteUri: true, IsDefaultPort: true, Host: not "localhost" }
       && uri.Scheme is "http" or "https" && !uri.Host.AsSpan().ContainsAny('.', ':');
 
@@ -50,7 +62,8 @@ namespace Grapevine {
     // would look as if the first request had not been sent.
     private async Task<HttpResponseMessage> SendByName(
       HttpRequestMessage request, CancellationToken token) {
-      for (var redirects = 0; redirects == 0 || IsService(request.RequestUri); redirects++) {
+      for (var redirects = 0; ; redirects++) {
+        if (!await IsService(request.RequestUri, token).ConfigureAwait(false)) break;
         var isIdempotent = request.Method.Method
           is "GET" or "HEAD" or "OPTIONS" or "TRACE" or "PUT" or "DELETE";
         if (isIdempotent && request.Content is JsonContent json)
@@ -84,7 +97,9 @@ namespace Grapevine {
     private Task<HttpResponseMessage> CallService(
       ServiceList list, HttpRequestMessage request, bool isIdempotent, CancellationToken token) {
       var isFirst = true;
-      var call = new Call<HttpResponseMessage>(list, next => {
+      var isRead = request.Method.Method is "GET" or "HEAD";
+      Call<HttpResponseMessage> call = null;
+      call = new Call<HttpResponseMessage>(list, next => {
         // .NET silently repeats a request without content up to three times, even a POST. Empty
         // content prevents that, but adds Content-Length, which a first GET should not have.
         var mayRepeat = isFirst && isIdempotent;
@@ -94,7 +109,9 @@ namespace Grapevine {
         isFirst = false;
         return instances.Reserve(next.Instance).Attempt(list, next.Key,
           needsCopy ? Copy(request, content) : request,
-          mayResend: mayRepeat && list.Balancer.Count == 1, token);
+          mayResend: mayRepeat && list.Balancer.Count == 1,
+          async () => isRead && await status.IsFailing(next.Instance).ConfigureAwait(false)
+            && call.CanRepeatUnlisted(), token);
       }, isIdempotent);
       return call.Run(Deadline.Never(token), token);
     }

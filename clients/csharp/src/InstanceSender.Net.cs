@@ -47,24 +47,28 @@ namespace Grapevine {
     }
 
     /// <summary>An instance that has left the list may be draining, so its attempt ends early only
-    /// if its host is lost. The key is that of the instance in the list.</summary>
+    /// if its host is lost, or if isReplaceable says so. The key is that of the instance in the
+    /// list.</summary>
     public async Task<HttpResponseMessage> Attempt(ServiceList list, string key,
-      HttpRequestMessage request, bool mayResend, CancellationToken token) {
+      HttpRequestMessage request, bool mayResend, Func<Task<bool>> isReplaceable,
+      CancellationToken token) {
       using var end = CancellationTokenSource.CreateLinkedTokenSource(token);
       var sending = Send(request, mayResend, end.Token);
-      var isLost = false;
-      while (!sending.IsCompleted && !isLost) {
+      string reason = null;
+      while (!sending.IsCompleted && reason == null) {
         var changed = list.Watch.NextChange(() => false); // First, so that no change is missed.
-        var verdict = list.Balancer.Has(key) ? null
+        var lost = list.Balancer.Has(key) ? null
           : probe.IsLost(PortFor(request.RequestUri.Port), list.Session.Report);
-        await Task.WhenAny(sending, verdict ?? changed).ConfigureAwait(false);
-        isLost = verdict is { IsCompleted: true, Result: true };
+        var failing = lost == null ? null : isReplaceable();
+        await Task.WhenAny(sending, failing ?? changed).ConfigureAwait(false);
+        if (failing is { IsCompleted: true, Result: true }) reason = "it fails its checks";
+        else if (lost != null) await Task.WhenAny(sending, lost).ConfigureAwait(false);
+        if (lost is { IsCompleted: true, Result: true }) reason = "its host is lost";
       }
-      if (isLost) end.Cancel();
+      if (reason != null) end.Cancel();
       try { return await sending.ConfigureAwait(false); }
-      catch (OperationCanceledException) when (isLost && !token.IsCancellationRequested) {
-        throw new NoAnswerException(
-          new HttpRequestException($"the host of {instance.Authority} is lost"));
+      catch (OperationCanceledException) when (reason != null && !token.IsCancellationRequested) {
+        throw new NoAnswerException(new HttpRequestException($"{instance.Authority}: {reason}"));
       }
     }
 

@@ -10,7 +10,9 @@ namespace Grapevine {
   /// <summary>The files of saved lists, as one client sees them. It reports one failure.</summary>
   internal sealed class ListFolder {
     private const int FileBytesMax = 16 << 20;
+    private const string MarkSuffix = ".followed";
     private static readonly TimeSpan AgeMax = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MarkAgeMax = TimeSpan.FromSeconds(5);
     private static int isSwept;
     private readonly string given = Discovery.Variable("GRAPEVINE_LISTS");
     private readonly Session session;
@@ -34,6 +36,13 @@ namespace Grapevine {
       }
     }
 
+    public bool Has(string key) => HasRecent(key, "", AgeMax);
+    public bool IsFollowed(string key) => HasRecent(key, MarkSuffix, MarkAgeMax);
+
+    /// <summary>Says that a process has followed the list until the daemon went.</summary>
+    public void MarkFollowed(string key) => With(key, file =>
+      File.Open(file + MarkSuffix, FileMode.Create, FileAccess.Write, FileShare.Write).Dispose());
+
     /// <summary>Null if the file is missing or too old.</summary>
     public static string Read(string file) {
       if (IsOld(file)) return null;
@@ -53,6 +62,12 @@ namespace Grapevine {
       }
       finally { File.Delete(draft); }
       if (Interlocked.Exchange(ref isSwept, 1) == 0) Sweep(Path.GetDirectoryName(file));
+    }
+
+    private bool HasRecent(string key, string suffix, TimeSpan ageMax) {
+      var time = DateTime.MinValue;
+      With(key, file => time = File.GetLastWriteTimeUtc(file + suffix));
+      return DateTime.UtcNow - time < ageMax;
     }
 
     private string Open() {

@@ -21,12 +21,15 @@ namespace Grapevine {
       folder = new ListFolder(session);
     }
 
+    public Session Session => session;
+
     public async Task<Lookup> Open(string name, IEnumerable<string> tags, CancellationToken token) {
       token.ThrowIfCancellationRequested();
       var deadline = session.Http.NewDeadline(token);
       var list = Acquire(name, tags?.Distinct().OrderBy(tag => tag, StringComparer.Ordinal));
       try {
-        Func<bool> isDone = () => list.IsKnown || list.Error != null || session.Id == null;
+        Func<bool> isDone = () =>
+          list.IsKnown || list.Error != null || (session.Id == null && !list.IsHeld);
         if (!list.IsKnown) {
           await deadline.Wait(Task.WhenAny(list.Adding, list.Known)).ConfigureAwait(false);
           await list.Watch.Until(isDone, deadline).ConfigureAwait(false);
@@ -60,9 +63,20 @@ namespace Grapevine {
       }
     }
 
-    private ServiceList Acquire(string name, IEnumerable<string> sortedTags) {
+    /// <summary>It opens no lookup.</summary>
+    public bool HasInstances(string name) {
+      lock (lists) return recent.TryGetValue(name, out var it) && it.Current.Available.Length > 0;
+    }
+
+    public bool HasSaved(string name) => folder.Has(Json.Write(Wanted(name, null)));
+
+    private static Dictionary<string, object> Wanted(string name, IEnumerable<string> sortedTags) {
       var tags = sortedTags?.ToArray() ?? Array.Empty<string>();
-      var wanted = new Dictionary<string, object> { { "name", name }, { "tags", tags } };
+      return new Dictionary<string, object> { { "name", name }, { "tags", tags } };
+    }
+
+    private ServiceList Acquire(string name, IEnumerable<string> sortedTags) {
+      var wanted = Wanted(name, sortedTags);
       var key = Json.Write(wanted);
       lock (lists) {
         if (!lists.TryGetValue(key, out var list) || list.Error != null) {

@@ -28,6 +28,13 @@ namespace Grapevine {
 
     public void Delete() => Save(Array.Empty<Instance>());
 
+    public void MarkFollowed() {
+      lock (guard) { if (instances.Length > 0) folder.MarkFollowed(key); }
+    }
+
+    /// <summary>Whether there is a list that may have missed changes.</summary>
+    public bool IsUnfollowed() => folder.Has(key) && !folder.IsFollowed(key);
+
     /// <summary>Empty if there is no usable file.</summary>
     public Instance[] Load() {
       lock (guard) {

@@ -20,7 +20,11 @@ namespace Grapevine {
 
   /// <summary>The part that equal lookups share.</summary>
   internal sealed class ServiceList : Part {
-    private const int FirstListMs = 1000;
+    private const int FirstListMs = 1000, RestartMs = 4000;
+    // All lookups of a process share one wait for a daemon that may be restarting.
+    private static long restartEndMs;
+    private readonly long createdAtMs = (long)Deadline.NowMs;
+    private volatile bool isHeld;
     private readonly TaskCompletionSource<bool> known =
       new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SavedList saved;
@@ -37,6 +41,7 @@ namespace Grapevine {
     public string Service => (string)Wanted["name"];
     public Snapshot Current => current;
     public bool IsKnown => current.Source != null;
+    public bool IsHeld => isHeld; // Nobody has followed the saved list, so it waits for the daemon.
     public Task Known => known.Task;
     public Balancer Balancer { get; } = new Balancer(new Random());
     public HashSet<Lookup> Listeners { get; } = new HashSet<Lookup>();
@@ -95,7 +100,9 @@ namespace Grapevine {
 
     internal override void StreamFailed(Exception reason) {
       if (Support.HasStatus(reason, 401, 403)) saved.Delete();
-      else if (!Support.HasStatus(reason, 400)) TakeSaved();
+      else if (Support.HasStatus(reason, 400) || Error != null) return;
+      else if (isFromDaemon) saved.MarkFollowed();
+      else TakeSaved();
     }
 
     internal override void End(Exception reason) {
@@ -107,6 +114,29 @@ namespace Grapevine {
       lock (changing) {
         if (IsKnown || Error != null || hasReadSaved) return;
         hasReadSaved = true;
+        var holdMs = saved.IsUnfollowed() ? HoldMs() : 0;
+        if (holdMs <= 0) { LoadSaved(); return; }
+        isHeld = true;
+        Task.Delay(holdMs).ContinueWith(_ => EndHold(), TaskScheduler.Default);
+      }
+    }
+
+    // The caller keeps half of its time for the saved list.
+    private int HoldMs() {
+      Interlocked.CompareExchange(ref restartEndMs, createdAtMs + RestartMs, 0);
+      var ownEndMs = createdAtMs + Session.Http.TimeoutMs / 2;
+      var endMs = Math.Min(Interlocked.Read(ref restartEndMs), ownEndMs);
+      return (int)Math.Max(0, endMs - Deadline.NowMs);
+    }
+
+    private void EndHold() {
+      LoadSaved();
+      Watch.Update(() => isHeld = false);
+    }
+
+    private void LoadSaved() {
+      lock (changing) {
+        if (IsKnown || Error != null) return;
         var instances = saved.Load();
         if (instances.Length == 0) return;
         var source = new Heartbeat(0);
