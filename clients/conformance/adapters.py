@@ -84,6 +84,17 @@ class Caller(contextlib.ExitStack):
         body = {"name": name, "port": port, "weight": weight}
         self.world.http("a", f"services/{name}-{port}", "PUT", body)
 
+    def report(self, name: str, port: int, status: str) -> None:
+        self.world.http("a", f"services/{name}-{port}/report", "POST", {"status": status})
+
+    def checked_service(self, count: int) -> str:
+        name = self.service(0)
+        for port in self.ports[:count]:
+            body = {"name": name, "port": port, "checks": [{"type": "ttl", "ttl_ms": 600_000}]}
+            self.world.http("a", f"services/{name}-{port}", "PUT", body)
+            self.report(name, port, "passing")
+        return name
+
     def begin(self, method: str, host: str, path: str, **more: Any) -> None:
         self._target = f"/{path}/{next(self._numbers)}"
         url = f"http://{host}{self._target}"
@@ -268,6 +279,26 @@ def a_slow_answer_of_a_draining_instance_arrives(caller: Caller) -> None:
         same(f"arrivals of a {method}", len(arrivals), 1)
 
 
+def a_get_leaves_an_instance_that_fails_its_checks(caller: Caller) -> None:
+    caller.begin("GET", name := caller.checked_service(2), "hold/ok")
+    port, release = caller.wait_until_held()
+    caller.report(name, port, "critical")
+    same("arrivals", len(caller.finish(OK)), 2)
+    release.set()
+
+
+def other_requests_stay_at_an_instance_that_fails_its_checks(caller: Caller) -> None:
+    for method, instances, is_drained in (("PUT", 2, False), ("GET", 1, False), ("GET", 2, True)):
+        caller.begin(method, name := caller.checked_service(instances), "hold/ok")
+        port, release = caller.wait_until_held()
+        if is_drained:
+            caller.world.http("a", f"services/{name}-{port}/maintenance", "PUT", {"reason": "test"})
+        caller.report(name, port, "critical")
+        time.sleep(0.7)  # An adapter asks for the reason twice a second.
+        release.set()
+        same(f"arrivals of a {method}", len(caller.finish({"status": 200, "body": "hold"})), 1)
+
+
 def the_last_128_names_are_kept(caller: Caller) -> None:
     # A session has at most 256 parts, so the last names work only if lookups are closed.
     registered = (0, 1, NAMES_KEPT - 1, NAMES_KEPT, 256, 299)
@@ -323,6 +354,8 @@ CLAIMS: Sequence[Callable[[Caller], None]] = (
     an_empty_post_is_not_repeated,
     only_the_status_503_is_repeated,
     a_slow_answer_of_a_draining_instance_arrives,
+    a_get_leaves_an_instance_that_fails_its_checks,
+    other_requests_stay_at_an_instance_that_fails_its_checks,
     the_last_128_names_are_kept,
     the_timeout_of_the_caller_ends_a_call,
     a_hung_daemon_delays_no_call,

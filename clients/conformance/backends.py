@@ -34,8 +34,8 @@ class Backends(contextlib.ExitStack):
         self.arrivals: list[Arrival] = []
         self.held: queue.Queue[tuple[int, threading.Event]] = queue.Queue()  # Port and release.
 
-    def start(self) -> int:
-        server = self.enter_context(_Server(("127.0.0.1", 0), _Handler))
+    def start(self, port: int = 0) -> int:
+        server = self.enter_context(_Server(("127.0.0.1", port), _Handler))
         server.backends = self
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
         self.callback(server.shutdown)

@@ -204,6 +204,9 @@ class World(contextlib.ExitStack):
             return {}
         return {"mode": mode, "instances": sorted(len(each["instances"]) for each in lists)}
 
+    def followed_lists(self, folder: str) -> int:
+        return len(list(Path(folder).glob("*.json.followed")))
+
     def change_lists(self, folder: str, mode: str = "700", age_seconds: int = 0) -> None:
         os.chmod(folder, int(mode, 8))
         for path in Path(folder).iterdir():

@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""With its default port written out, a name is a service only if the daemon or a saved list knows
+it. The test makes namespaces, in which it has the port 80 and its own /etc/hosts."""
+
+import concurrent.futures
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "clients/conformance"), str(ROOT / "tests/consul")]
+
+from adapters import ERROR, NAMES_KEPT, OK, Caller, install_all_adapters, same
+from backends import Backends
+from isolation import isolate
+from world import expect
+
+MANY_HOSTS = [f"host-{number}" for number in range(NAMES_KEPT + 1)]
+
+
+def check(adapter: Path) -> None:
+    with Caller() as caller:
+        caller.start(adapter)
+
+        def reached(name: str) -> str:
+            return "service" if caller.send("GET", f"{name}:80", "ok/ok", OK) else "host"
+
+        for name in ("legacy", "late", *MANY_HOSTS):
+            same(name, reached(name), "host")
+        same("lookups for ordinary hosts", caller.world.counts("r")["lookups"], 0)
+        caller.register("Late", caller.ports[0])
+        expect(lambda: reached("late"), "service")
+
+        caller.register("drained", port := caller.ports[0])
+        caller.world.http("a", f"services/drained-{port}/maintenance", "PUT", {"reason": "test"})
+        caller.send("GET", "drained:80", "ok/ok", ERROR)
+
+        for how in ("STOP", "KILL"):
+            caller.program.kill()
+            caller.world.kill("a", how)
+            caller.start_program()
+            same(f"a host after {how}", reached("legacy"), "host")
+            same(f"a saved name after {how}", reached("late"), "service")
+        print(f"ok    {caller.name}", flush=True)
+
+
+def main() -> None:
+    # First, because the namespace cannot reach a registry.
+    sys.argv[1:] = sys.argv[1:] or map(str, install_all_adapters())
+    isolate()
+    # httpx removes the default port before its adapter sees the URL.
+    adapters = [Path(each).absolute() for each in sys.argv[1:] if "adapter-httpx" not in each]
+    with tempfile.NamedTemporaryFile("w") as hosts, Backends() as ordinary:
+        for name in ("localhost", "legacy", "late", "drained", *MANY_HOSTS):
+            print("127.0.0.1", name, file=hosts, flush=True)
+        subprocess.run(["mount", "--bind", hosts.name, "/etc/hosts"], check=True)
+        ordinary.start(80)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(check, adapters))
+
+
+if __name__ == "__main__":
+    main()
