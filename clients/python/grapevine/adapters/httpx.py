@@ -209,9 +209,12 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
 
     async def _send(self, pool: httpx.AsyncBaseTransport, request: httpx.Request) -> httpx.Response:
         loop, limit = asyncio.get_running_loop(), asyncio.timeout(None)
+        task, cancellations = asyncio.current_task(), 0
 
         def expire() -> None:
-            if waiting.interrupt:  # The answer has still not begun.
+            nonlocal cancellations
+            if task and waiting.interrupt:  # The answer has still not begun.
+                cancellations = task.cancelling()
                 limit.reschedule(0)
 
         def interrupt() -> None:
@@ -223,8 +226,9 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
                 with Unanswered(self._status, request.method) as waiting:
                     waiting.interrupt = interrupt
                     return await pool.handle_async_request(request)
-        except TimeoutError:
-            if not limit.expired():
+        except (TimeoutError, asyncio.CancelledError):
+            # anyio 3 leaves its own cancellations counted, so ours may not become a TimeoutError.
+            if not limit.expired() or (task and task.cancelling() > cancellations):
                 raise
         raise httpx.ReadError(FAILS_CHECKS)
 
