@@ -43,6 +43,17 @@ TEST(CutAnswers, a_full_list_gets_a_warning) {
                       {"service", "readers", "web"});
 }
 
+TEST(CutAnswers, a_full_table_of_a_summary_gets_a_warning) {
+    Daemon daemon;
+    for (const std::size_t count : {kSummaryRowsMax - 1, kSummaryRowsMax}) {
+        daemon.demo("/summary",
+                    fmt::format(R"({{"is_on":true,"levels":[{{"zone":"fra","rows":{}}}]}})",
+                                json::serialize(json::array(count, json::object()))));
+        EXPECT_EQ(ask(daemon, {"summary", "show"}).err.contains("parts of fra"),
+                  count == kSummaryRowsMax);
+    }
+}
+
 TEST(CutAnswers, the_list_of_aggregates_marks_a_cut_one) {
     Daemon daemon;
     daemon.demo("/aggregates",

@@ -3,6 +3,7 @@
 #include <cstddef>
 
 #include "base/limits.hpp"
+#include "protocol/limits.hpp"  // IWYU pragma: export
 
 // The limits that this folder enforces. docs/reference/limits.md lists those that users
 // can meet.

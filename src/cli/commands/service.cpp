@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "base/text/shorten.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/reader_wait.hpp"
 #include "cli/views/service_view.hpp"
@@ -233,7 +234,20 @@ struct ServiceResults : ServiceIdCommand {
     Attempt<void> run() override {
         std::string path = "/local-services/" + percent_encoded(*id);
         if (!host->empty()) add_query(path, "host", *host);
-        return print(GV_TRY(remote.get(path)), local_service_page);
+        const json::value answer = GV_TRY(remote.get(path));
+        GV_TRY_VOID(print(answer, local_service_page));
+        const auto is_cut = [](const json::value& check) {
+            const json::array& history = items_at(check, "history");
+            return !history.empty() && text_at(history.back(), "output") == kCutMark;
+        };
+        // Only the JSON shows the history.
+        if (*is_json && !host->empty() && std::ranges::any_of(items_at(answer, "checks"), is_cut)) {
+            console.err << fmt::format(
+                "warning: the history of the checks is cut; for all of it, run this command on {} "
+                "without --host\n",
+                safe_text(*host));
+        }
+        return {};
     }
 };
 

@@ -1,5 +1,7 @@
 #include "cli/daemon_command.hpp"
 #include "cli/deciding.hpp"
+#include "cli/views/full_list.hpp"
+#include "daemon/limits.hpp"
 
 // Zones within zones.
 namespace grapevine::cli {
@@ -75,6 +77,21 @@ std::string summary_page(const json::value& answer, const Paint& paint) {
                            paint);
 }
 
+struct SummaryShow : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    Attempt<void> run() override {
+        const json::value answer = GV_TRY(remote.get("/summary"));
+        GV_TRY_VOID(print(answer, summary_page));
+        for (const json::value& level : items_at(answer, "levels")) {
+            const std::string zone = text_at(level, "zone");
+            console.err << full_list_warning(items_at(level, "rows").size(), kSummaryRowsMax,
+                                             "parts of " + (zone.empty() ? "the overlay" : zone));
+        }
+        return {};
+    }
+};
+
 /// A command about a statement, which an operator signs.
 struct StatementCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
@@ -146,13 +163,12 @@ struct SummaryUnset : ValueCommand {
 void add_summary(Commands& commands) {
     Commands family = commands.add_family(
         "summary", "Zones within zones: details of near members, summaries of distant ones.");
-    family.add<ShowCommand>("show", "Show the zones that this member is in, and their parts.",
+    family.add<SummaryShow>("show", "Show the zones that this member is in, and their parts.",
                             R"(Examples:
   grapevine summary show
 
 There is one table for each zone that this member is in, from the whole overlay down to its own
-hosts. A * marks the part that contains this member.)",
-                            "/summary", summary_page);
+hosts. A * marks the part that contains this member.)");
     family.add<SummaryDefine>("define", "Set a statement that summarises zones, on all members.",
                               R"(Examples:
   grapevine summary define load --operator-key ops.key \

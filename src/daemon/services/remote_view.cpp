@@ -1,6 +1,5 @@
 #include "daemon/services/remote_view.hpp"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -56,7 +55,10 @@ std::string remote_view_of(control::OwnService service) {
         for (control::CheckView& view : service.checks) {
             shorten_definition(view.check, detail);
             shorten(view.output, detail.output_bytes);
-            view.history.resize(std::min(view.history.size(), detail.change_count));
+            if (view.history.size() > detail.change_count) {
+                view.history.resize(detail.change_count + 1);
+                view.history.back().output = kCutMark;
+            }
             for (control::CheckChange& change : view.history)
                 shorten(change.output, kPastOutputBytes);
         }
