@@ -269,6 +269,7 @@ step_calls() {
     GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} JOBS=$JOBS run_logged python3 -B tests/calls/test_calls.py
     JOBS=$JOBS run_logged python3 -B tests/calls/test_shop.py
     JOBS=$JOBS run_logged python3 -B tests/calls/test_shop.py --busy
+    JOBS=$JOBS run_logged python3 -B tests/calls/test_default_port.py
 }
 
 # The clients of Consul that take minutes to fetch, build or run, and Consul itself.
