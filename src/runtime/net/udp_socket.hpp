@@ -56,6 +56,11 @@ struct UdpOptions {
     /// address, the kernel would give each datagram to only one of them.
     enum class Port : std::uint8_t { own, shared };
     Port port = Port::own;
+
+    /// Datagrams with `Outgoing::is_bulk` wait behind all others, and only few of them are in the
+    /// kernel at a time. Runs of them pass the kernel as one message (GSO and GRO) where it allows
+    /// that. `on_received` then gets up to 128 datagrams at once, and about 512 in one wake.
+    bool is_for_bulk = false;
 };
 
 struct UdpCounters {
@@ -120,7 +125,7 @@ public:
     [[nodiscard]] std::size_t interface_count() const;
 
     [[nodiscard]] const UdpCounters& counters() const;
-    /// Datagrams that wait for room in the kernel.
+    /// Datagrams that wait for room in the kernel, bulk ones included.
     [[nodiscard]] std::size_t waiting() const;
 
 private:
