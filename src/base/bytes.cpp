@@ -7,10 +7,27 @@ namespace grapevine {
 namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
-constexpr std::string_view kUrlAlphabet =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-constexpr std::string_view kAlphabet =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+struct Base64Alphabet {
+    static constexpr std::uint8_t kForeign = 0xff;
+
+    constexpr explicit Base64Alphabet(std::string_view all) : letters(all.data()) {
+        values.fill(kForeign);
+        for (std::uint8_t value = 0; value < 64; ++value)
+            values[static_cast<std::uint8_t>(all[value])] = value;
+    }
+    [[nodiscard]] std::uint32_t value_of(char letter) const {
+        return values[static_cast<std::uint8_t>(letter)];
+    }
+
+    const char* letters;
+    std::array<std::uint8_t, 256> values{};
+};
+
+constexpr Base64Alphabet kUrlAlphabet(
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
+constexpr Base64Alphabet kAlphabet(
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
 
 int hex_value(char digit) {
     if (digit >= '0' && digit <= '9') return digit - '0';
@@ -19,43 +36,59 @@ int hex_value(char digit) {
     return -1;
 }
 
-std::string encode64(ByteView bytes, std::string_view alphabet) {
-    std::string text;
-    text.reserve((bytes.size() + 2) / 3 * 4);
-    std::uint32_t group = 0;
-    int bits = 0;
-    for (const std::uint8_t byte : bytes) {
-        group = (group << 8) | byte;
-        bits += 8;
-        while (bits >= 6) {
-            bits -= 6;
-            text += alphabet[(group >> bits) & 63];
-        }
+std::string encode64(ByteView bytes, const Base64Alphabet& alphabet) {
+    std::string text((bytes.size() + 2) / 3 * 4, '\0');
+    const auto encode = [letters = alphabet.letters](const std::uint8_t* in, char* out) {
+        const int group = in[0] << 16 | in[1] << 8 | in[2];
+        out[0] = letters[group >> 18];
+        out[1] = letters[group >> 12 & 63];
+        out[2] = letters[group >> 6 & 63];
+        out[3] = letters[group & 63];
+    };
+    char* next = text.data();
+    for (; bytes.size() >= 3; bytes = bytes.subspan(3), next += 4) encode(bytes.data(), next);
+    if (!bytes.empty()) {
+        const std::array<std::uint8_t, 3> last{bytes[0],
+                                               bytes.size() > 1 ? bytes[1] : std::uint8_t{0}, 0};
+        encode(last.data(), next);
+        text.resize(text.size() - 3 + bytes.size());
     }
-    if (bits > 0) text += alphabet[(group << (6 - bits)) & 63];
     return text;
 }
 
-Result<Bytes> decode64(std::string_view text, std::string_view alphabet) {
+Result<Bytes> decode64(std::string_view text, const Base64Alphabet& alphabet) {
     if (text.size() % 4 == 1) {
         return std::unexpected(
             Error{Error::Code::truncated, "base64", static_cast<std::uint32_t>(text.size())});
     }
-    Bytes bytes;
-    bytes.reserve(text.size() * 3 / 4);
+    Bytes bytes(text.size() * 3 / 4);
+    std::uint8_t* out = bytes.data();
+    std::size_t index = 0;
+    for (; index + 4 <= text.size(); index += 4) {
+        const char* const in = text.data() + index;
+        const std::uint32_t first = alphabet.value_of(in[0]);
+        const std::uint32_t second = alphabet.value_of(in[1]);
+        const std::uint32_t third = alphabet.value_of(in[2]);
+        const std::uint32_t fourth = alphabet.value_of(in[3]);
+        if ((first | second | third | fourth) == Base64Alphabet::kForeign) break;
+        *out++ = static_cast<std::uint8_t>(first << 2 | second >> 4);
+        *out++ = static_cast<std::uint8_t>(second << 4 | third >> 2);
+        *out++ = static_cast<std::uint8_t>(third << 6 | fourth);
+    }
+    // What remains is an incomplete group, or begins with a group that has a foreign letter.
     std::uint32_t group = 0;
     int bits = 0;
-    for (std::size_t index = 0; index < text.size(); ++index) {
-        const std::size_t value = alphabet.find(text[index]);
-        if (value == std::string_view::npos) {
+    for (; index < text.size(); ++index) {
+        const std::uint32_t value = alphabet.value_of(text[index]);
+        if (value == Base64Alphabet::kForeign) {
             return std::unexpected(
                 Error{Error::Code::malformed, "base64", static_cast<std::uint32_t>(index)});
         }
-        group = (group << 6) | static_cast<std::uint32_t>(value);
+        group = (group << 6) | value;
         bits += 6;
         if (bits >= 8) {
             bits -= 8;
-            bytes.push_back(static_cast<std::uint8_t>(group >> bits));
+            *out++ = static_cast<std::uint8_t>(group >> bits);
         }
     }
     // The remaining bits must be zero. Otherwise two texts would decode to the same bytes.
