@@ -13,6 +13,10 @@ namespace grapevine::crypto {
 namespace {
 
 constexpr std::size_t kNonceBytes = 12;
+/// From this size on, OpenSSL's ChaCha20-Poly1305 is faster than libsodium's, if it runs often.
+constexpr std::size_t kLongTextBytes = 768;
+/// Long texts must lead short ones by so many. A quiet daemon thus never loads OpenSSL's ciphers.
+constexpr int kLongTextLead = 256;
 
 std::array<std::uint8_t, kNonceBytes> nonce_of(std::uint64_t counter) {
     std::array<std::uint8_t, kNonceBytes> nonce{};
@@ -34,6 +38,16 @@ const EVP_CIPHER* aes_gcm() {
     return kAes;
 }
 
+/// Null if OpenSSL is configured without it.
+const EVP_CIPHER* openssl_chacha() {
+    static const EVP_CIPHER* const kChaCha = [] {
+        const EVP_CIPHER* const cipher = EVP_CIPHER_fetch(nullptr, "ChaCha20-Poly1305", nullptr);
+        ERR_clear_error();
+        return cipher;
+    }();
+    return kChaCha;
+}
+
 void seal_with_chacha(const SubKey& key, std::uint64_t counter, ByteView associated, ByteView plain,
                       std::uint8_t* out) {
     const int result = crypto_aead_chacha20poly1305_ietf_encrypt(
@@ -51,7 +65,7 @@ bool open_with_chacha(const SubKey& key, std::uint64_t counter, ByteView associa
 
 }  // namespace
 
-/// An OpenSSL context for AES-GCM in one direction, and its current key.
+/// An OpenSSL context for one direction, and its current key.
 class Aead::Direction {
 public:
     enum class Way : int { open = 0, seal = 1 };
@@ -62,6 +76,15 @@ public:
     ~Direction() { EVP_CIPHER_CTX_free(context_); }
     Direction(const Direction&) = delete;
     Direction& operator=(const Direction&) = delete;
+
+    /// Counts the next text, and returns whether it is for this context instead of libsodium.
+    bool select(Cipher cipher, std::size_t text_bytes) {
+        if (cipher == Cipher::aes_256_gcm) return true;
+        if (text_bytes == 0) return false;  // A pair tag, which may come with each long text.
+        const bool is_long = text_bytes >= kLongTextBytes;
+        long_lead_ = std::clamp(long_lead_ + (is_long ? 1 : -1), 0, 2 * kLongTextLead);
+        return is_long && long_lead_ > kLongTextLead && openssl_chacha() != nullptr;
+    }
 
     /// `out` has room for `plain` and the tag.
     void seal(const SubKey& key, std::uint64_t counter, ByteView associated, ByteView plain,
@@ -96,7 +119,9 @@ private:
         const auto nonce = nonce_of(counter);
         const bool is_same = key_ && *key_ == key;
         // To set the cipher again takes as long as decrypting.
-        const EVP_CIPHER* const cipher = key_ ? nullptr : aes_gcm();
+        const EVP_CIPHER* cipher = nullptr;
+        if (!key_ || key_->cipher != key.cipher)
+            cipher = key.cipher == Cipher::aes_256_gcm ? aes_gcm() : openssl_chacha();
         const std::uint8_t* const secret = is_same ? nullptr : key.secret.view().data();
         const int ready = EVP_CipherInit_ex2(context_, cipher, secret, nonce.data(),
                                              static_cast<int>(way_), parameters);
@@ -121,6 +146,7 @@ private:
     Way way_;
     EVP_CIPHER_CTX* context_;
     std::optional<SubKey> key_;
+    int long_lead_ = 0;
 };
 
 Aead::Aead()
@@ -136,7 +162,7 @@ void Aead::seal(const SubKey& key, std::uint64_t counter, ByteView associated, B
                 Bytes& out) {
     const std::size_t start = out.size();
     out.resize(start + plain.size() + kTagBytes);
-    if (key.cipher == Cipher::aes_256_gcm)
+    if (sealing_->select(key.cipher, plain.size()))
         return sealing_->seal(key, counter, associated, plain, out.data() + start);
     seal_with_chacha(key, counter, associated, plain, out.data() + start);
 }
@@ -150,7 +176,7 @@ Result<void> Aead::open(const SubKey& key, std::uint64_t counter, ByteView assoc
     const std::size_t size = sealed.size() - kTagBytes;
     out.resize(start + size + 1);  // OpenSSL needs a valid address for the end.
     const bool is_authentic =
-        key.cipher == Cipher::aes_256_gcm
+        opening_->select(key.cipher, size)
             ? opening_->open(key, counter, associated, sealed, out.data() + start)
             : open_with_chacha(key, counter, associated, sealed, out.data() + start);
     if (!is_authentic) {

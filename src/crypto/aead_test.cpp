@@ -152,6 +152,27 @@ TEST(Aead, a_change_of_keys_and_ciphers_between_calls_changes_no_byte) {
     }
 }
 
+// A new `Aead` uses libsodium, and one that has seen many long texts uses OpenSSL.
+TEST(Aead, a_flood_of_long_texts_changes_no_byte_and_still_refuses_forgeries) {
+    Aead busy;
+    const ByteView head = as_bytes("header");
+    for (std::size_t count = 0; count < 900; ++count) {
+        const SubKey key = subkey(kCiphers[count % 50 == 0], static_cast<std::uint8_t>(count / 3));
+        const Bytes plain(750 + count % 450, static_cast<std::uint8_t>(count));
+        Bytes expected;
+        Aead().seal(key, count, head, plain, expected);
+        Bytes sealed;
+        busy.seal(key, count, head, plain, sealed);
+        ASSERT_EQ(sealed, expected);
+        Bytes opened;
+        ASSERT_FALSE(busy.open(key, count, as_bytes("other"), sealed, opened));
+        sealed[sealed.size() - 1 - count % 32] ^= 1;
+        ASSERT_FALSE(busy.open(key, count, head, sealed, opened));
+        ASSERT_TRUE(busy.open(key, count, head, expected, opened));
+        ASSERT_EQ(opened, plain);
+    }
+}
+
 TEST(Counter, counts_and_never_wraps) {
     Counter counter;
     EXPECT_EQ(counter.take(), 0U);
