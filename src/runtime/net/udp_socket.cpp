@@ -9,18 +9,21 @@
 #include <cstring>
 #include <fmt/core.h>
 #include <linux/errqueue.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/ip_icmp.h>
 #include <optional>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <utility>
-#include <vector>
 
 #include "base/limits.hpp"
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/limits.hpp"
+#include "runtime/net/bulk_pacer.hpp"
 #include "runtime/net/socket_address.hpp"
 #include "runtime/net/socket_watch.hpp"
+#include "runtime/net/udp_batches.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -111,24 +114,6 @@ std::optional<Obstacle> obstacle_of(int error_number) {
     return std::nullopt;
 }
 
-// The buffers for one system call with `kDatagramBatch` datagrams. Only those in use are written.
-struct MessageBatch {
-    std::array<mmsghdr, kDatagramBatch> headers;
-    std::array<iovec, kDatagramBatch> vectors;
-    std::array<sockaddr_in6, kDatagramBatch> addresses;
-    std::array<PacketInfo, kDatagramBatch> controls;
-
-    void set(std::size_t index, const std::uint8_t* bytes, std::size_t count, socklen_t length) {
-        vectors[index] = {const_cast<std::uint8_t*>(bytes), count};
-        msghdr& header = headers[index].msg_hdr;
-        header = {};
-        header.msg_name = &addresses[index];
-        header.msg_namelen = length;
-        header.msg_iov = &vectors[index];
-        header.msg_iovlen = 1;
-    }
-};
-
 }  // namespace
 
 struct UdpSocket::State : std::enable_shared_from_this<State> {
@@ -136,17 +121,14 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
         : loop(loop_in),
           handlers(std::move(handlers_in)),
           socket(std::move(socket_in)),
-          datagram_bytes_max(options.datagram_bytes_max),
-          batch_size(std::clamp(kReceiveBatchBytesMax / datagram_bytes_max, std::size_t{1},
-                                kDatagramBatch)),
           family(family_of(options.bind)),
-          arena(std::make_unique_for_overwrite<std::uint8_t[]>(datagram_bytes_max * batch_size)),
-          delay_timer(loop.context()) {}
+          is_for_bulk(options.is_for_bulk),
+          reader(fd(), options),
+          writer(fd(), options),
+          delay_timer(loop.context()),
+          pause_timer(loop.context()) {}
 
     [[nodiscard]] int fd() const { return socket.value(); }
-    [[nodiscard]] std::uint8_t* room_for(std::size_t index) {
-        return arena.get() + index * datagram_bytes_max;
-    }
 
     void close() {
         is_closed = true;
@@ -167,54 +149,23 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
 
     // An error (EPOLLERR) also makes the socket readable.
     void receive() {
-        const std::size_t batches = kReceiveBatchesPerWake * kDatagramBatch / batch_size;
+        const std::size_t batches = kReceiveBatchesPerWake * kDatagramBatch / reader.batch_size();
+        bool has_read = false;  // What an earlier wake has read says nothing about new arrivals.
         for (std::size_t batch = 0; batch < batches && !is_closed; ++batch) {
-            const int count = read_batch();
-            if (count < 0) {
+            const bool is_first_read = reader.is_empty() && !std::exchange(has_read, true);
+            if (reader.is_empty() && !reader.read()) {
                 const int error_number = errno;
                 if (error_number == EINTR) continue;
-                if (is_about_a_peer(error_number) || batch == 0) read_errors();
+                if (is_about_a_peer(error_number) || is_first_read) read_errors();
                 if (error_number == EAGAIN) return;
                 if (!is_about_a_peer(error_number)) ++counters.receive_failed;
                 continue;
             }
-            deliver(static_cast<std::size_t>(count));
-            if (static_cast<std::size_t>(count) < batch_size) return;
+            const auto received = reader.take(counters);
+            if (!received.empty() && handlers.on_received) handlers.on_received(received);
+            if (has_read && reader.is_empty() && !reader.was_full()) return;
         }
         if (!is_closed) watch->read_again();
-    }
-
-    int read_batch() {
-        for (std::size_t index = 0; index < std::min(used_headers, batch_size); ++index) {
-            incoming.set(index, room_for(index), datagram_bytes_max, sizeof(sockaddr_in6));
-            msghdr& header = incoming.headers[index].msg_hdr;
-            header.msg_control = incoming.controls[index].bytes.data();
-            header.msg_controllen = incoming.controls[index].bytes.size();
-        }
-        const int count = ::recvmmsg(fd(), incoming.headers.data(),
-                                     static_cast<unsigned>(batch_size), MSG_DONTWAIT, nullptr);
-        used_headers = static_cast<std::size_t>(std::max(count, 0));
-        return count;
-    }
-
-    void deliver(std::size_t count) {
-        received.clear();
-        for (std::size_t index = 0; index < count; ++index) {
-            const mmsghdr& header = incoming.headers[index];
-            if ((header.msg_hdr.msg_flags & MSG_TRUNC) != 0) {
-                ++counters.received_oversize;
-                continue;
-            }
-            const auto from =
-                from_socket_address(reinterpret_cast<const sockaddr*>(&incoming.addresses[index]),
-                                    header.msg_hdr.msg_namelen);
-            if (!from) continue;
-            ++counters.received;
-            counters.received_bytes += header.msg_len;
-            received.push_back(
-                {*from, ByteView(room_for(index), header.msg_len), destination_of(header.msg_hdr)});
-        }
-        if (!received.empty() && handlers.on_received) handlers.on_received(received);
     }
 
     /// Returns whether there was an ICMP message.
@@ -271,27 +222,34 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
     }
 
     void queue_one(Outgoing datagram) {
+        const bool is_bulk = is_for_bulk && datagram.is_bulk;
+        SendQueue& target = is_bulk ? bulk : waiting;
         if (family == AF_INET && !datagram.to.is_v4()) {
             ++counters.send_failed;
             report(datagram.to, Obstacle::other_family);
-        } else if (!waiting.push(std::move(datagram))) {
+        } else if (!target.push(std::move(datagram))) {
             ++counters.send_overflow;
-        } else if (!is_waiting_writable && waiting.size() >= kDatagramBatch) {
+        } else if (target.size() >= (is_bulk ? kBulkBatch : kDatagramBatch)) {
             flush();
         }
     }
 
     void flush() {
+        send_from(waiting);
+        send_from(bulk);
+    }
+
+    void send_from(SendQueue& source) {
+        const bool is_bulk = &source == &bulk;
         std::size_t tries = 0;  // Of the first datagram.
-        while (!waiting.is_empty() && !is_waiting_writable && !is_closed) {
-            const int count = write_batch();
+        while (!source.is_empty() && !is_waiting_writable && !is_closed) {
+            if (is_bulk && !admit_bulk()) return;
+            using enum UdpWriter::Runs;
+            const int count = writer.write(source, is_bulk ? pacer.allowance() : kSendQueueBytesMax,
+                                           is_bulk && pacer.is_fast() ? joined : apart);
             if (count > 0) {
-                for (int index = 0; index < count; ++index) {
-                    Bytes sent = waiting.pop().bytes;
-                    counters.sent_bytes += sent.size();
-                    if (handlers.on_sent) handlers.on_sent(std::move(sent));
-                }
-                counters.sent += static_cast<std::uint64_t>(count);
+                const std::size_t bytes = pop_sent(source, count);
+                if (is_bulk) pacer.on_sent(bytes);
                 tries = 0;
                 continue;
             }
@@ -304,16 +262,56 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
                 (read_errors() || tries == 1)) {
                 continue;
             }
-            if (error_number == ENOBUFS) {
-                delay(waiting.at(0));
-            } else {
-                ++counters.send_failed;
-                if (const auto obstacle = obstacle_of(error_number))
-                    report(waiting.at(0).to, *obstacle);
-            }
-            waiting.pop();
             tries = 0;
+            on_send_failed(source, error_number);
         }
+    }
+
+    /// Returns their bytes.
+    std::size_t pop_sent(SendQueue& source, int count) {
+        std::size_t bytes = 0;
+        for (int index = 0; index < count; ++index) {
+            Bytes sent = source.pop().bytes;
+            bytes += sent.size();
+            if (handlers.on_sent) handlers.on_sent(std::move(sent));
+        }
+        counters.sent += static_cast<std::uint64_t>(count);
+        counters.sent_bytes += bytes;
+        return bytes;
+    }
+
+    void on_send_failed(SendQueue& source, int error_number) {
+        if (error_number == ENOBUFS) {
+            if (&source != &bulk || !pacer.on_refused(std::chrono::steady_clock::now()))
+                return delay(source.pop());
+            // With the same timer, delayed probes get the free room first.
+            is_bulk_delayed = true;
+            return start_delay();
+        }
+        // A narrow path, IPsec and some devices refuse a run, but take its datagrams.
+        if (writer.split_failed_run()) return;
+        ++counters.send_failed;
+        const Endpoint to = source.pop().to;
+        if (const auto obstacle = obstacle_of(error_number)) report(to, *obstacle);
+    }
+
+    /// Returns whether bulk may be sent now. If not, a timer flushes later.
+    bool admit_bulk() {
+        if (is_bulk_paused || is_bulk_delayed) return false;
+        if (pacer.allowance() > 0) return true;
+        int held = 0;
+        // Some sandboxes do not answer. There only the send buffer limits the queue.
+        if (::ioctl(fd(), SIOCOUTQ, &held) != 0) held = 0;
+        pacer.on_held(static_cast<std::size_t>(held), std::chrono::steady_clock::now());
+        if (pacer.allowance() > 0) return true;
+        is_bulk_paused = true;
+        pause_timer.expires_after(BulkPacer::kPause);
+        pause_timer.async_wait([self = shared_from_this()](error_code failure) {
+            if (failure) return;
+            self->is_bulk_paused = false;
+            self->flush();
+        });
+        return false;
     }
 
     /// The queue of its interface is full. It waits apart, because others may use other interfaces.
@@ -322,32 +320,21 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
             ++counters.send_overflow;
             return;
         }
-        if (delayed.size() > 1) return;
+        start_delay();
+    }
+
+    void start_delay() {
+        if (std::exchange(is_delay_running, true)) return;
         delay_timer.expires_after(kDelayPause);
         delay_timer.async_wait([self = shared_from_this()](error_code failure) {
             if (failure || self->is_closed) return;
+            self->is_delay_running = false;
             const SendQueue again = std::exchange(self->delayed, {});
             for (std::size_t index = 0; index < again.size(); ++index)
                 self->queue_one(again.at(index));
+            self->is_bulk_delayed = false;
             self->flush();
         });
-    }
-
-    int write_batch() {
-        const std::size_t count = std::min(waiting.size(), kDatagramBatch);
-        MessageBatch batch;
-        for (std::size_t index = 0; index < count; ++index) {
-            const Outgoing& datagram = waiting.at(index);
-            const auto address = to_socket_address(datagram.to, family);
-            std::memcpy(&batch.addresses[index], &address->storage, address->length);
-            batch.set(index, datagram.bytes.data(), datagram.bytes.size(), address->length);
-            if (datagram.interface_index != 0 || !datagram.from.is_unspecified()) {
-                set_source(batch.headers[index].msg_hdr, batch.controls[index], family,
-                           datagram.from, datagram.interface_index);
-            }
-        }
-        return ::sendmmsg(fd(), batch.headers.data(), static_cast<unsigned>(count),
-                          MSG_DONTWAIT | MSG_NOSIGNAL);
     }
 
     void wait_writable() {
@@ -359,20 +346,22 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
     Handlers handlers;
     FileDescriptor socket;
     std::optional<SocketWatch> watch;
-    std::size_t datagram_bytes_max;
-    std::size_t batch_size;
     int family;
+    bool is_for_bulk;
     Endpoint bound;
     std::optional<GroupMembership> group;
     UdpCounters counters;
-    /// Not written before datagrams arrive, so unused parts take no memory.
-    std::unique_ptr<std::uint8_t[]> arena;
-    MessageBatch incoming;
-    std::size_t used_headers = kDatagramBatch;  ///< Of `incoming`: they must be set again.
-    std::vector<Received> received;
+    UdpReader reader;
+    UdpWriter writer;
     SendQueue waiting;
+    SendQueue bulk{kBulkQueueDatagramsMax, kBulkQueueBytesMax};
     SendQueue delayed;
+    BulkPacer pacer;
     asio::steady_timer delay_timer;
+    asio::steady_timer pause_timer;
+    bool is_delay_running = false;
+    bool is_bulk_delayed = false;  ///< Until `delay_timer` expires.
+    bool is_bulk_paused = false;   ///< Until `pause_timer` expires.
     bool is_waiting_writable = false;
     bool is_closed = false;
 };
@@ -425,7 +414,7 @@ const UdpCounters& UdpSocket::counters() const {
 }
 
 std::size_t UdpSocket::waiting() const {
-    return state_->waiting.size() + state_->delayed.size();
+    return state_->waiting.size() + state_->bulk.size() + state_->delayed.size();
 }
 
 }  // namespace grapevine::runtime
