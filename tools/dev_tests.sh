@@ -55,12 +55,12 @@ step_workflows() {
 }
 
 step_lint() {
-    git ls-files -z '*.sh' dev .ci/run bench/site/run \
+    git ls-files -z '*.sh' dev .ci/run bench/{site,throughput}/run \
         examples/pipeline/{bin,fetch,machine,run,status} |
         run_logged xargs -0 shellcheck -x
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
-    run_logged mypy --ignore-missing-imports bench/peers/sidebyside
+    run_logged mypy --ignore-missing-imports bench/peers/sidebyside bench/throughput/libraries
     run_logged mypy tests/alerts tests/calls tests/consul tests/containers tests/endurance
     run_logged mypy examples/gossip
     run_logged mypy --ignore-missing-imports examples/pipeline/python
@@ -253,7 +253,11 @@ step_clients() { test_libraries --no-lint cpp python typescript; }
 
 # All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
 step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
-step_lint-libraries() { GRAPEVINE_CLIENTS=all test_libraries --only-lint; }
+step_lint-libraries() {
+    GRAPEVINE_CLIENTS=all test_libraries --only-lint
+    # Without go vet, which would download and compile the clients of NATS and etcd.
+    if gofmt -d bench 2>&1 | grep .; then return 1; fi
+}
 step_mono() { test_libraries --no-lint csharp; }
 
 # The second run is for .NET; in the first, C# runs on Mono.

@@ -186,7 +186,7 @@ Checked<void> check_body(const Call& call) {
     GV_TRY_VOID(check_not_compressed(call.request));
     GV_TRY_VOID(single_header(call.request, "content-type"));
     const std::string type = call.body_type();
-    const bool is_taken = body == Body::event || body == Body::value ||
+    const bool is_taken = body == Body::event || body == Body::value || body == Body::bytes ||
                           type == "application/json" ||
                           (body == Body::record && type == "text/plain") ||
                           (body == Body::optional_json && bytes == 0);

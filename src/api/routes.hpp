@@ -57,6 +57,7 @@ enum class Body : std::uint8_t {
     event,          ///< application/json; or of any other type with ?topic=.
     record,         ///< application/json or text/plain.
     value,          ///< application/json; or of any other type, as the value itself.
+    bytes,          ///< Of any type, and never read as JSON.
 };
 
 /// Adds the schema to those of the document, and returns a reference to it.
@@ -102,6 +103,10 @@ struct Route {
     Route& takes(Body kind = Body::json) {
         body = kind;
         body_schema = schema_of_body<T>;
+        return *this;
+    }
+    Route& takes_bytes() {
+        body = Body::bytes;
         return *this;
     }
     /// With JSON; `Parts` are what `encode` gets.
@@ -152,6 +157,7 @@ Routes overlay_routes();
 Routes member_routes();
 Routes record_routes();
 Routes event_routes();
+Route batch_route();
 Routes state_routes();
 Routes service_routes();
 Routes local_service_routes();

@@ -59,6 +59,7 @@ const std::vector<Example> kExamples = {
     {"setRecordKey", "/v1/overlays/a/record/color", R"({"value":"red"})"},
     {"eraseRecordKey", "/v1/overlays/a/record/color", ""},
     {"publishEvent", "/v1/overlays/a/events", R"({"topic":"t","payload":"x"})"},
+    {"publishBatch", "/v1/overlays/a/batches", std::string("\1\0\0\0\1tx", 7)},
     {"followEvents", "/v1/overlays/a/events", ""},
     {"traceEvent", "/v1/overlays/a/events/00000000000000aa/1/42/trace", ""},
     {"askQuery", "/v1/overlays/a/queries", R"({"name":"disk"})"},
@@ -235,7 +236,7 @@ TEST(Routes, each_answer_conforms_to_its_schema) {
 TEST(Routes, each_example_body_conforms_to_its_schema) {
     for (const Route& route : routes()) {
         const Example& example = example_of(route.operation);
-        if (example.body.empty()) continue;
+        if (example.body.empty() || route.body == Body::bytes) continue;
         EXPECT_EQ(violation(example.body, route.body_schema), "") << route.operation;
     }
 }

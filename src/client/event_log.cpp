@@ -8,6 +8,7 @@
 
 #include "base/overloaded.hpp"
 #include "base/topics.hpp"
+#include "client/event_run.hpp"
 #include "client/packed_change.hpp"
 #include "client/topic_pattern.hpp"
 
@@ -82,6 +83,11 @@ std::shared_ptr<const Bytes> copy_of_payload(const std::shared_ptr<const Bytes>&
     return previous;
 }
 
+bool has_topic(const control::Log::Filter& filter, std::string_view topic) {
+    return std::ranges::any_of(filter.topics,
+                               [topic](const auto& each) { return topic_matches(each, topic); });
+}
+
 bool passes(const Bytes& change, const control::Log::Filter& filter, bool /*has_topics*/) {
     return std::ranges::any_of(filter.services, [&](const auto& name) {
         return name == "*" || name == service_of(change);
@@ -92,10 +98,7 @@ bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filt
             bool has_topics) {
     return std::visit(
         Overloaded{[&](const LogItem::Event& event) {
-                       return has_topics &&
-                              std::ranges::any_of(filter.topics, [&](const auto& each) {
-                                  return topic_matches(each, event.topic);
-                              });
+                       return has_topics && (event.is_run() || has_topic(filter, event.topic));
                    },
                    [&](const LogItem::Gap&) { return has_topics; },
                    [&](const LogItem::Record&) { return filter.with_records; },
@@ -139,6 +142,7 @@ void EventLog::append(Instant now, std::span<LogItem> items,
     // Readers must not miss the first items of a batch that is larger than the log.
     std::size_t unread_bytes = 0;
     for (LogItem& item : items) {
+        tails_.remove_repeats(item);
         const std::size_t cost = cost_of(item);
         if (unread_bytes > 0 && unread_bytes + cost > limits_.bytes_max) {
             wake_readers();
@@ -151,16 +155,17 @@ void EventLog::append(Instant now, std::span<LogItem> items,
 }
 
 void EventLog::add(Instant now, std::size_t cost, LogItem& item) {
-    item.offset = next_++;
+    item.offset = std::exchange(next_, next_ + count_of(item));
     tails_.add(item);
     bytes_ += cost;
     if (std::holds_alternative<LogItem::Service>(item.what)) {
-        items_.push_back({now, cost, pack_change(item)});
+        items_.push_back({item.offset, now, cost, pack_change(item)});
     } else if (const auto* const event = std::get_if<LogItem::Event>(&item.what)) {
         publisher_bytes_[event->publisher] += cost;
-        items_.push_back({now, cost, copy_of_event(item)});
+        items_.push_back({item.offset, now, cost, copy_of_event(item)});
     } else {
-        items_.push_back({now, cost, std::make_shared<const LogItem>(std::move(item))});
+        items_.push_back(
+            {item.offset, now, cost, std::make_shared<const LogItem>(std::move(item))});
     }
     make_room(now);
 }
@@ -175,7 +180,9 @@ EventLog::Item EventLog::copy_of_event(const LogItem& item) {
     copy->offset = item.offset;
     copy->seen_at = item.seen_at;
     event = std::get<LogItem::Event>(item.what);
-    event.payload = copy_of_payload(event.payload, std::move(previous));
+    // The buffer of a run has grown by doubling, and unused room is not in the cost of an item.
+    event.payload = event.is_run() ? std::make_shared<Bytes>(*event.payload)
+                                   : copy_of_payload(event.payload, std::move(previous));
     return copy;
 }
 
@@ -244,7 +251,7 @@ void EventLog::release(Entry entry) {
     if (const auto* const held = std::get_if<Item>(&entry.held)) {
         tails_.drop(**held);
         if (event != nullptr || std::holds_alternative<LogItem::Gap>((*held)->what))
-            events_whole_from_ = std::max(events_whole_from_, (*held)->offset + 1);
+            events_whole_from_ = std::max(events_whole_from_, entry.end());
     }
     if (event == nullptr) return;
     const auto share = publisher_bytes_.find(event->publisher);
@@ -256,43 +263,80 @@ void EventLog::release(Entry entry) {
         spare_.push_back(std::move(item));
 }
 
+class EventLog::PageFiller {
+public:
+    PageFiller(Page& page, const Filter& filter, std::size_t items_max, std::size_t bytes_max)
+        : page_(page), filter_(filter), items_max_(items_max), bytes_max_(bytes_max) {}
+
+    /// Moves the page past the entries; false if it is full.
+    bool take_all(const SlidingQueue<Entry>& entries) {
+        if (entries.empty()) return true;
+        // Most readers want only the newest entry.
+        auto entry = entries.end() - 1;
+        if (entry->offset > page_.next) {
+            entry = std::ranges::upper_bound(entries, page_.next, {}, &Entry::offset);
+            if (entry != entries.begin()) --entry;
+        }
+        if (entry->end() <= page_.next) ++entry;
+        return std::all_of(entry, entries.end(), [this](const Entry& each) { return take(each); });
+    }
+
+    void miss_until(std::uint64_t offset) {
+        if (offset > page_.next) page_.missed += offset - std::exchange(page_.next, offset);
+    }
+
+private:
+    bool take(const Entry& entry) {
+        miss_until(entry.offset);
+        const std::uint64_t end = entry.end();
+        if (std::visit([this](const auto& held) { return passes(held, filter_, has_topics_); },
+                       entry.held)) {
+            const bool may_be_whole = filter_.with_runs && page_.next == entry.offset;
+            if (end - entry.offset > 1 && !may_be_whole) return take_singly(*entry.item());
+            if (!reserve(end - entry.offset, entry.cost)) return false;
+            page_.items.push_back(entry.item());
+        }
+        page_.next = end;
+        return true;
+    }
+
+    bool take_singly(const LogItem& run) {
+        Reader batch(*std::get<LogItem::Event>(run.what).payload);
+        for (std::uint32_t index = 0; !batch.at_end(); ++index) {
+            const BatchEntry entry = read_batch_entry(batch).value();
+            if (run.offset + index < page_.next) continue;
+            if (has_topic(filter_, entry.topic)) {
+                if (!reserve(1, kItemOverheadBytes + entry.size())) return false;
+                page_.items.push_back(std::make_shared<LogItem>(event_of_run(run, index, entry)));
+            }
+            ++page_.next;
+        }
+        return true;
+    }
+
+    bool reserve(std::uint64_t count, std::size_t cost) {
+        if (count_ >= items_max_ || (count_ > 0 && bytes_ + cost > bytes_max_)) return false;
+        count_ += count;
+        bytes_ += cost;
+        return true;
+    }
+
+    Page& page_;
+    const Filter& filter_;
+    std::size_t items_max_;
+    std::size_t bytes_max_;
+    bool has_topics_ = !filter_.topics.empty() && TopicFilter::check(filter_.topics);
+    std::uint64_t count_ = 0;
+    std::size_t bytes_ = 0;
+};
+
 void EventLog::read_into(Page& page, std::uint64_t offset, const Filter& filter,
                          std::size_t items_max, std::size_t bytes_max) const {
-    offset = std::max<std::uint64_t>(offset, 1);
     page.items.clear();
     page.missed = 0;
-    page.next = std::min(offset, next_);
-    const bool has_topics = !filter.topics.empty() && TopicFilter::check(filter.topics);
-
-    std::size_t bytes = 0;
-    // Moves the page past the entry; false if the page is full.
-    const auto take = [&](const Entry& entry) {
-        if (std::visit([&](const auto& held) { return passes(held, filter, has_topics); },
-                       entry.held)) {
-            const bool is_full = page.items.size() >= items_max ||
-                                 (!page.items.empty() && bytes + entry.cost > bytes_max);
-            if (is_full) return false;
-            page.items.push_back(entry.item());
-            bytes += entry.cost;
-        }
-        ++page.next;
-        return true;
-    };
-    if (page.next < unbroken_from()) {
-        const auto miss_until = [&](std::uint64_t held) {
-            page.missed += held - std::exchange(page.next, held);
-        };
-        const auto offset_of = [](const Entry& entry) { return entry.item()->offset; };
-        for (auto entry = std::ranges::lower_bound(protected_, offset, {}, offset_of);
-             entry != protected_.end(); ++entry) {
-            miss_until(offset_of(*entry));
-            if (!take(*entry)) return;
-        }
-        miss_until(unbroken_from());
-    }
-    while (page.next < next_) {
-        if (!take(items_[static_cast<std::size_t>(page.next - unbroken_from())])) return;
-    }
+    page.next = std::clamp<std::uint64_t>(offset, 1, next_);
+    PageFiller filler(page, filter, items_max, bytes_max);
+    if (filler.take_all(protected_) && filler.take_all(items_)) filler.miss_until(next_);
 }
 
 std::shared_ptr<void> EventLog::on_append(std::function<void()> wake) {
@@ -324,7 +368,7 @@ void EventLog::check_invariants() const {
     for (const Entry& entry : items_) {
         assert(entry.item()->offset == offset);
         bytes += entry.cost;
-        ++offset;
+        offset = entry.end();
     }
     assert(offset == next_);
     assert(bytes == bytes_);

@@ -74,7 +74,7 @@ public:
     void read_into(Page& page, std::uint64_t offset, const Filter& filter, std::size_t items_max,
                    std::size_t bytes_max) const override;
     [[nodiscard]] std::uint64_t oldest() const override {
-        return protected_.empty() ? unbroken_from() : protected_.front().item()->offset;
+        return protected_.empty() ? unbroken_from() : protected_.front().offset;
     }
     [[nodiscard]] std::uint64_t next() const override { return next_; }
     [[nodiscard]] const std::string& life() const override { return life_; }
@@ -82,6 +82,9 @@ public:
     [[nodiscard]] Instant born_at() const override { return born_at_; }
     [[nodiscard]] std::vector<StreamTail> tails() const override { return tails_.list(); }
     [[nodiscard]] std::uint64_t events_whole_from() const override { return events_whole_from_; }
+    void note_overrun(std::uint64_t count) override { overrun_count_ += count; }
+    /// The items that subscribers have missed because they read too slowly.
+    [[nodiscard]] std::uint64_t overrun_count() const { return overrun_count_; }
     /// `wake` may read, append, and create or destroy handles.
     [[nodiscard]] std::shared_ptr<void> on_append(std::function<void()> wake) override;
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
@@ -103,6 +106,7 @@ public:
 private:
     using Item = std::shared_ptr<const control::LogItem>;
     struct Entry {
+        std::uint64_t offset = 0;
         Instant appended_at;
         std::size_t cost = 0;            ///< As a reader gets it.
         std::variant<Item, Bytes> held;  ///< Bytes: a change of a service (packed_change.hpp).
@@ -110,7 +114,13 @@ private:
         [[nodiscard]] Item item() const;
         /// Null if it is another item.
         [[nodiscard]] const control::LogItem::Event* event() const;
+        /// The offset after it.
+        [[nodiscard]] std::uint64_t end() const {
+            const control::LogItem::Event* const run = event();
+            return offset + (run != nullptr ? run->count : 1);
+        }
     };
+    class PageFiller;
 
     /// Outlives the log while there is a handle.
     struct Readers {
@@ -125,7 +135,9 @@ private:
     void drop_protected();
     void release(Entry entry);
     /// All items from this offset on are held.
-    [[nodiscard]] std::uint64_t unbroken_from() const { return next_ - items_.size(); }
+    [[nodiscard]] std::uint64_t unbroken_from() const {
+        return items_.empty() ? next_ : items_.front().offset;
+    }
 
     Limits limits_;
     std::string life_;
@@ -140,6 +152,7 @@ private:
     std::vector<Item> spare_;  ///< Dropped events that no reader holds: kSpareEventsMax.
     StreamTails tails_;
     std::uint64_t events_whole_from_ = 1;
+    std::uint64_t overrun_count_ = 0;
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;
     int waking_depth_ = 0;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();

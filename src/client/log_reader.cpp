@@ -5,6 +5,8 @@
 #include <variant>
 
 #include "base/mutant.hpp"
+#include "client/event_log.hpp"
+#include "client/event_run.hpp"
 #include "client/stream_break.hpp"
 
 namespace grapevine::client {
@@ -21,6 +23,7 @@ LogReader::LogReader(const std::shared_ptr<control::Log>& log, control::Log::Fil
     if (has_sequences() && !filter_.topics.empty()) {
         topics_ = TopicFilter::parse(filter_.topics).value_or(TopicFilter());
         filter_.topics = {">"};
+        filter_.with_runs = true;
     }
     cursor_.at = {log->life(), log->oldest()};
     if (!start.cursor) {
@@ -46,11 +49,14 @@ void LogReader::skip_to(std::uint64_t offset) {
         if (tail.offset < offset) cursor_.pass(tail.last);
     }
     for (std::uint64_t next = log_->oldest(); next < offset;) {
-        const auto page = log_->read(next, {filter_.topics}, kStepItems, SIZE_MAX);
+        const auto page =
+            log_->read(next, {.topics = filter_.topics, .with_runs = true}, kStepItems, SIZE_MAX);
         for (const auto& item : page.items) {
             if (item->offset >= offset) break;
             if (const auto* const event = std::get_if<LogItem::Event>(&item->what)) {
-                cursor_.pass({event->publisher, event->epoch, event->sequence, event->channel});
+                const auto count = std::min<std::uint64_t>(event->count, offset - item->offset);
+                cursor_.pass(
+                    {event->publisher, event->epoch, event->sequence + count - 1, event->channel});
             } else if (const auto* const gap = std::get_if<Gap>(&item->what);
                        gap && gap->last > 0) {
                 cursor_.pass({gap->publisher, gap->epoch, gap->last, gap->channel});
@@ -90,6 +96,7 @@ void LogReader::resume() {
 
 void LogReader::take_overrun() {
     const bool is_covered = !topics_.is_empty() && offset() >= log_->events_whole_from();
+    if (!is_covered) log_->note_overrun(page_.missed);
     cursor_.at.offset += page_.missed;
     // Some of the missed items can lie between those of the page.
     if (!page_.items.empty()) cursor_.at.offset = std::min(offset(), page_.items.front()->offset);
@@ -115,7 +122,7 @@ void LogReader::pass_dropped_streams() {
 void LogReader::take(const LogItem& item) {
     cursor_.at.offset = item.offset + 1;
     if (const auto* const event = std::get_if<LogItem::Event>(&item.what))
-        return take_event(item, *event);
+        return take_events(item, *event);
     if (const auto* const gap = std::get_if<Gap>(&item.what)) return take_gap(item.seen_at, *gap);
     const auto* const group = std::get_if<LogItem::Members>(&item.what);
     if (group == nullptr || !has_sequences()) return emit(item);
@@ -124,6 +131,57 @@ void LogReader::take(const LogItem& item) {
         cursor_.at.offset = item.offset + (&member == &group->members.back() ? 1 : 0);
         emit(LogItem{0, item.seen_at, LogItem::Member{group->kind, member}});
     }
+}
+
+void LogReader::take_events(const LogItem& item, const LogItem::Event& event) {
+    const bool is_large = event.payload && event.payload->size() > kCopiedPayloadBytes;
+    if ((event.is_run() || (is_large && sink_->wants_batches())) && take_together(item, event))
+        return;
+    if (!event.is_run()) return take_event(item, event);
+    std::uint32_t index = 0;
+    for_each_entry(*event.payload, [&](const BatchEntry& entry) {
+        const LogItem single = event_of_run(item, index++, entry);
+        cursor_.at.offset = single.offset + 1;
+        take_event(single, std::get<LogItem::Event>(single.what));
+    });
+}
+
+/// Only in the plain case, in which the events follow the last one that the reader has passed.
+bool LogReader::take_together(const LogItem& item, const LogItem::Event& event) {
+    /// The head of a batch costs a client about as much as the JSON of so many events.
+    constexpr std::uint32_t kBatchEventsMin = 4;
+    id_ = {event.publisher, event.epoch, event.sequence, event.channel};
+    const std::uint64_t before = cursor_.passed(id_);
+    if ((before != 0 && before + 1 != event.sequence) || event.existed_at < began_at_ ||
+        event.epoch == 0 || event.is_traced || !event.after.empty())
+        return false;
+    const auto for_each_event = [&event](auto visit) {
+        if (event.is_run()) return for_each_entry(*event.payload, visit);
+        visit(BatchEntry{event.topic, *event.payload});
+    };
+    std::uint32_t wanted = 0;
+    for_each_event(
+        [&](const BatchEntry& entry) { wanted += topics_.matches(entry.topic) ? 1 : 0; });
+    if (wanted > 0) {
+        if (!sink_->wants_batches() ||
+            (event.count < kBatchEventsMin && event.payload->size() <= kCopiedPayloadBytes))
+            return false;
+        Bytes chosen;
+        if (!event.is_run() || wanted < event.count) {
+            for_each_event([&](const BatchEntry& entry) {
+                append_batch_entry(chosen, topics_.matches(entry.topic) ? entry : BatchEntry());
+            });
+        }
+        has_items_ = true;
+        cursor_.at.offset = item.offset;
+        sink_->take_batch(item, chosen.empty() ? ByteView(*event.payload) : ByteView(chosen),
+                          cursor_.change());
+    }
+    cursor_.at.offset = item.offset + event.count;
+    id_.sequence += event.count - 1;
+    cursor_.pass(id_);
+    if (wanted < event.count) cursor_.hold_back(id_);
+    return true;
 }
 
 void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {

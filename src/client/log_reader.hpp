@@ -71,6 +71,12 @@ public:
         virtual ~Sink() = default;
         virtual void take(const control::LogItem& item, std::string_view cursor) = 0;
         virtual void take(const Missed& missed, std::string_view cursor) = 0;
+        /// With sequences, the sink may get runs and large events by `take_batch`.
+        [[nodiscard]] virtual bool wants_batches() const { return false; }
+        /// `item` describes the first entry of `batch`, and `cursor` is the position before it.
+        /// Entries of other topics are empty.
+        virtual void take_batch(const control::LogItem& /*item*/, ByteView /*batch*/,
+                                std::string_view /*cursor*/) {}
     };
 
     /// Invalid patterns of topics match nothing, so check those of users before.
@@ -86,6 +92,7 @@ public:
     [[nodiscard]] std::string cursor() const;
     /// It has passed events since its last item.
     [[nodiscard]] bool has_untold_sequences() const { return cursor_.has_held_back(); }
+    [[nodiscard]] const std::string& life() const { return log_->life(); }
     [[nodiscard]] std::uint64_t offset() const { return cursor_.at.offset; }
     [[nodiscard]] bool is_at_end() const { return !has_lost_position_ && offset() >= log_->next(); }
 
@@ -99,6 +106,8 @@ private:
     void pass_dropped_streams();
     void take(const control::LogItem& item);
     void take_event(const control::LogItem& item, const control::LogItem::Event& event);
+    void take_events(const control::LogItem& item, const control::LogItem::Event& event);
+    bool take_together(const control::LogItem& item, const control::LogItem::Event& event);
     void take_gap(WallTime seen_at, Gap gap);
     void withhold(const control::EventId& id, Position position);
     void emit(const control::LogItem& item, const control::EventId* id = nullptr);
@@ -106,7 +115,7 @@ private:
     void emit_gap(WallTime seen_at, const Gap& gap);
     [[nodiscard]] std::string_view cursor_of_item(const control::EventId* id);
 
-    std::shared_ptr<const control::Log> log_;
+    std::shared_ptr<control::Log> log_;
     std::shared_ptr<void> interest_;
     Memory memory_;
     control::Log::Filter filter_;  ///< With sequences, of all topics: they count over all of them.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "client/event_run.hpp"
 #include "client/limits.hpp"
 #include "client/stream_break.hpp"
 
@@ -24,7 +25,8 @@ std::optional<StreamPlace> place_of(const control::LogItem& item) {
     }
     const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
     if (event == nullptr || event->epoch == 0) return std::nullopt;
-    return StreamPlace{std::tie(event->epoch, event->publisher, event->channel), event->sequence};
+    return StreamPlace{std::tie(event->epoch, event->publisher, event->channel),
+                       event->sequence + event->count - 1};
 }
 
 }  // namespace
@@ -38,7 +40,7 @@ void StreamTails::add(control::LogItem& item) {
     if (gap != nullptr && gap->kind != control::LogItem::Gap::Kind::lost)
         gap->first = tail.last + 1;
     tail.last = std::max(tail.last, place->sequence);
-    tail.offset = item.offset;
+    tail.offset = item.offset + count_of(item) - 1;
     tail.seen_at = item.seen_at;
     tail.is_broken |= place->is_broken;
     if (tails_.size() > kCursorStreamsMax) forget_idle();
@@ -65,6 +67,15 @@ bool StreamTails::has(const control::LogItem& item) const {
     const auto known = place ? tails_.find(place->stream) : tails_.end();
     if (known == tails_.end()) return false;
     return place->is_broken ? known->second.is_broken : place->sequence <= known->second.last;
+}
+
+void StreamTails::remove_repeats(control::LogItem& item) const {
+    const auto place = count_of(item) > 1 ? place_of(item) : std::nullopt;
+    const auto known = place ? tails_.find(place->stream) : tails_.end();
+    if (known == tails_.end() || known->second.last >= place->sequence) return;
+    const std::uint64_t fresh = place->sequence - known->second.last;
+    if (fresh < count_of(item))
+        shorten_run(item, count_of(item) - static_cast<std::uint32_t>(fresh));
 }
 
 std::vector<control::Log::StreamTail> StreamTails::list() const {

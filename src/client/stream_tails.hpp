@@ -22,6 +22,8 @@ public:
     void drop(const control::LogItem& item);
     /// Whether this event or gap has been added before.
     [[nodiscard]] bool has(const control::LogItem& item) const;
+    /// Shortens a run of which only the first events have been added before.
+    void remove_repeats(control::LogItem& item) const;
     /// Those of channel 0. Other channels pause while nobody reads them.
     [[nodiscard]] std::vector<control::Log::StreamTail> list() const;
 

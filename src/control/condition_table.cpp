@@ -50,6 +50,11 @@ constexpr ConditionRule kConditionRules[] = {
      "the events of the named member fill the retention, and are removed within 30 "
      "seconds; it ends 30 seconds after the last such removal",
      "publish less on that host, or raise `retention_bytes`"},
+    {ConditionKind::events_held_up, "events_held_up", Severity::warning, ConditionScope::overlay,
+     "publishers on this host have waited for the named member for 20 seconds; it ends 5 seconds "
+     "after the last wait",
+     "check the link and the load of that member; if it needs no such events, name their topics "
+     "in `subscriber_topics`, which gives up their replay"},
     {ConditionKind::eviction_unconfirmed, "eviction_unconfirmed", Severity::error,
      ConditionScope::overlay,
      "a renderer has not confirmed that its files have dropped an evicted host",

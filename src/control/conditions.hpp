@@ -23,6 +23,7 @@ enum class ConditionKind : std::uint8_t {
     decisions_unadopted,
     disk_failing,
     events_flooding,
+    events_held_up,
     eviction_unconfirmed,
     history_crowded,
     host_check_failing,

@@ -35,6 +35,11 @@ struct LogItem {
         std::vector<EventId> after{};
         bool is_causal_unknown = false;
         Instant existed_at = kNever;  ///< It was published by then, on the clock of `Log::now`.
+        /// Above 1, this is a *run* of events with consecutive sequences and offsets. Their topics
+        /// and payloads are a batch (base/event_batch.hpp) in `payload`. See client/event_run.hpp.
+        std::uint32_t count = 1;
+
+        [[nodiscard]] bool is_run() const { return count > 1; }
     };
     /// These events of this publisher cannot be had any more.
     struct Gap {
@@ -102,6 +107,8 @@ public:
         bool with_records = false;
         std::vector<std::string> state_prefixes{};  ///< Of keys; empty: no changes of the map.
         std::vector<std::string> services{};        ///< Names; "*": all; empty: none.
+        /// A page may have whole runs, whatever their topics. Otherwise it has only single events.
+        bool with_runs = false;
     };
     struct Page {
         std::vector<std::shared_ptr<const LogItem>> items;
@@ -138,6 +145,8 @@ public:
     [[nodiscard]] virtual std::vector<StreamTail> tails() const = 0;
     /// No event or gap from this offset on has left the log.
     [[nodiscard]] virtual std::uint64_t events_whole_from() const = 0;
+    /// A subscriber has read too slowly, and has missed so many items.
+    virtual void note_overrun(std::uint64_t /*count*/) {}
     /// Calls `wake` (on this thread) after items were appended, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> on_append(std::function<void()> wake) = 0;
     /// Declares a reader of events of these topics until the handle is destroyed. Events that are

@@ -45,6 +45,8 @@ struct Publish {
     bool is_traced = false;  ///< Members keep a note of how they learned of it.
     /// Events that subscribers shall see before this one; at most kDependenciesMax.
     std::vector<EventId> after{};
+    /// `payload` is a well-formed batch (base/event_batch.hpp), and the other fields are not used.
+    bool is_batch = false;
 };
 
 class NativeOverlay;

@@ -158,10 +158,17 @@ struct InfoView {
 };
 
 struct PublishReceipt {
+    /// Consecutive events of one channel.
+    struct Run {
+        std::uint64_t sequence = 0;
+        std::uint32_t count = 0;
+        std::uint32_t channel = 0;
+    };
     std::string publisher;
     std::uint32_t epoch = 0;
     std::uint64_t sequence = 0;
     std::uint32_t channel = 0;  ///< 0: events that all members get.
+    std::vector<Run> runs{};    ///< Of a batch, in the place of `sequence` and `channel`.
 };
 
 }  // namespace grapevine::control

@@ -37,9 +37,9 @@ private:
 /// four zero bytes and the counter, big endian.
 ///
 /// ChaCha20-Poly1305 is libsodium's, with which a daemon needs less processor time than with
-/// OpenSSL's. For AES-GCM it keeps one OpenSSL context for sealing and one for opening, and
-/// initialises it only when the key changes: a new context would triple the time for a datagram of
-/// 200 bytes. Not shared between threads.
+/// OpenSSL's, except in a flood of long texts. For those and for AES-GCM it keeps one OpenSSL
+/// context for sealing and one for opening, and initialises it only when the key changes: a new
+/// context would triple the time for a datagram of 200 bytes. Not shared between threads.
 class Aead {
 public:
     Aead();

@@ -570,6 +570,10 @@ int run_agent(const Config& config) {
     runtime::ignore_broken_pipes();
     runtime::forbid_core_files();
     ::mallopt(M_ARENA_MAX, kMallocArenasMax);
+    // By default the memory of each batch or large event would go back to the kernel, and the next
+    // one would pay for its pages again.
+    ::mallopt(M_MMAP_THRESHOLD, 2 * kEventPayloadBytesMax);
+    ::mallopt(M_TRIM_THRESHOLD, 4 * kEventPayloadBytesMax);
     configure_log(config.log);
     for (const std::string& warning : config.warnings) runtime::log::warn("config", "{}", warning);
     if (const std::vector<Refusal> refusals = check_named_files(config); !refusals.empty()) {

@@ -13,11 +13,15 @@ namespace grapevine {
 /// left out, and their members listed. Eight queries of this size fit what may be gathered.
 /// At the limit: further answers are left out, and their members listed as `too_large`.
 inline constexpr std::size_t kQueryTotalBytesMax = 4 * 1024 * 1024;
+/// Datagrams of users' events that an overlay seals at once, and that may wait in its socket before
+/// that. Together they are far fewer than a replay window has counters.
+/// At the limit: further ones wait in the overlay; above twice as many in both, publishing waits.
+inline constexpr std::size_t kBulkDatagramsMax = 200;
 /// Requests to publish that wait because a member cannot keep up. The newest is refused if their
 /// number or their bytes reach the limit. A request is also refused if it would wait more than two
 /// seconds, or has waited five.
 /// At the limit: refused with 429.
-inline constexpr std::size_t kPublishesWaitingMax = 128;
+inline constexpr std::size_t kPublishesWaitingMax = 512;
 /// Bytes of these events.
 /// At the limit: refused with 429.
 inline constexpr std::size_t kPublishBytesWaitingMax = 8 * 1024 * 1024;

@@ -82,8 +82,14 @@ void Keeper::take_news(std::vector<control::LogItem>& items, bool is_whole) {
         return std::holds_alternative<control::LogItem::Event>(item.what);
     };
     for (const control::LogItem& item : items) {
-        if (const auto* const event = std::get_if<control::LogItem::Event>(&item.what))
-            status_.note(*event);
+        const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
+        if (event == nullptr || !event->payload) continue;
+        const auto note = [&](const BatchEntry& entry) { status_.note(*event, entry); };
+        if (event->is_run()) {
+            for_each_entry(*event->payload, note);
+        } else {
+            note({event->topic, *event->payload});
+        }
     }
     // Most news are events, and they must not pay for the services.
     if (is_whole && std::ranges::all_of(items, is_event)) return;

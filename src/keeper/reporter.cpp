@@ -58,12 +58,12 @@ void Reporter::tick(const Surroundings& surroundings) {
                                    std::move(conditions), readers_.testimonies()});
 }
 
-void Reporter::note(const control::LogItem::Event& event) {
-    const std::string_view topic = event.topic;
+void Reporter::note(const control::LogItem::Event& event, const BatchEntry& content) {
+    const std::string_view topic = content.topic;
     const bool is_announcement =
         topic.starts_with("render.template.") || topic.starts_with("render.handler.");
-    if (!is_announcement || !event.payload) return;
-    const boost::json::value announced = json_or_null(as_text(*event.payload));
+    if (!is_announcement) return;
+    const boost::json::value announced = json_or_null(as_text(content.payload));
     // Everybody can publish anything to these topics.
     if (string_at(announced, "action").empty()) return;
     watch_.add(driver_.now(),

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/event_batch.hpp"
 #include "base/lifetime.hpp"
 #include "control/log.hpp"
 #include "control/status.hpp"
@@ -39,7 +40,7 @@ public:
     [[nodiscard]] std::vector<std::string> absent() const { return watch_.absent(); }
     void note_expiry(const std::string& service) { watch_.note_expiry(driver_.now(), service); }
     /// Records the announcements of renderers, and ignores other events.
-    void note(const control::LogItem::Event& event);
+    void note(const control::LogItem::Event& event, const BatchEntry& content);
     void note(const service::Selector::Shift& shift) { watch_.add(driver_.now(), shift); }
     void note(const control::Eviction& eviction) { watch_.add(driver_.now(), eviction); }
     /// After each input of the registry.

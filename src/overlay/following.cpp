@@ -31,10 +31,7 @@ void Overlay::finish(Instant now) {
 void Overlay::apply(Instant now, protocol::Node::Action& action) {
     using protocol::Node;
     std::visit(Overloaded{
-        [&](Node::Send& message) {
-            send(now, message.to, message.packet);
-            node_.give_back(std::move(message.packet));
-        },
+        [&](Node::Send& message) { send_in_turn(now, std::move(message)); },
         [&](Node::Reach& reach) {
             const protocol::Member* member = node_.membership().find(reach.member);
             if (member == nullptr) return;

@@ -156,6 +156,19 @@ void add_flood(Instant now, const Overlay& overlay, std::vector<control::Conditi
          "publish less on that host, or raise retention_bytes"});
 }
 
+void add_hold_up(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) {
+    const protocol::Member* const member =
+        overlay.node().membership().find(overlay.node().events().held_up_by(now));
+    if (member == nullptr) return;
+    present.push_back(
+        {control::ConditionKind::events_held_up,
+         {overlay.settings().name},
+         fmt::format("publishers on this host wait for '{}', which gets events more slowly",
+                     member->record->name),
+         "check its link and its load; if it needs no such events, name their topics in "
+         "subscriber_topics, which gives up their replay"});
+}
+
 bool is_this_host(const Settings& settings, const Endpoint& endpoint) {
     return endpoint.is_loopback() || endpoint.is_unspecified() ||
            std::ranges::any_of(settings.subnets,
@@ -253,6 +266,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     if (difference && now - had_equal_settings_at_ >= kDifferencePatience)
         present.push_back(*std::move(difference));
     add_flood(now, overlay, present);
+    add_hold_up(now, overlay, present);
     std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     std::ranges::move(admission_conditions(overlay, now), std::back_inserter(present));

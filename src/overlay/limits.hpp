@@ -16,6 +16,9 @@ inline constexpr std::size_t kPairKeysMax = 4096;
 inline constexpr std::size_t kIntroducedMax = 1024;
 /// Buffers of datagrams that are kept for reuse, 300 kB at most. Further ones are freed.
 inline constexpr std::size_t kSpareBuffersMax = 256;
+/// Packets of users' events that wait for the socket: the largest batch for 64 members.
+/// At the limit: dropped and counted; the receivers repair the loss.
+inline constexpr std::size_t kBulkPacketsMax = 16'384;
 /// Other lives of our own identity that are examined at once.
 /// At the limit: the one that was heard first is forgotten, until it is heard again.
 inline constexpr std::size_t kTwinsMax = 64;

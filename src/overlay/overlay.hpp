@@ -29,6 +29,7 @@
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
 #include "overlay/admission/gates.hpp"
+#include "overlay/bulk_queue.hpp"
 #include "overlay/limits.hpp"
 #include "overlay/peers/pair_keys.hpp"
 #include "overlay/peers/record_cache.hpp"
@@ -65,7 +66,8 @@ public:
         Bytes bytes;
         /// Not before all flushed writes so far are on the disk. Only if the driver writes later.
         bool is_dependent = false;
-        Endpoint from{};  ///< Which of our addresses to send from; unspecified: any.
+        Endpoint from{};       ///< Which of our addresses to send from; unspecified: any.
+        bool is_bulk = false;  ///< See bulk_queue.hpp.
     };
     /// Apply to the store before any later action; then continue.
     struct Persist {
@@ -137,6 +139,7 @@ public:
     struct Counters {
         std::uint64_t datagrams_received = 0;
         std::uint64_t bytes_received = 0;
+        std::uint64_t bulk_dropped = 0;  ///< At kBulkPacketsMax.
         std::uint64_t datagrams_sent = 0;
         std::uint64_t bytes_sent = 0;
         std::uint64_t dropped_size = 0;             ///< Shorter or longer than any of ours.
@@ -259,6 +262,10 @@ public:
     /// A driver may return the bytes of a `Transmit` that it has sent, so that their memory is
     /// reused.
     void give_back(Bytes bytes) { buffers_.give_back(std::move(bytes)); }
+    /// The driver has room for so many datagrams of users' events. Further ones wait for the next
+    /// call.
+    void allow_bulk(Instant now, std::size_t count);
+    [[nodiscard]] std::size_t bulk_waiting() const { return bulk_.size(); }
 
     [[nodiscard]] const protocol::Node& node() const { return node_; }
     [[nodiscard]] const Sessions& sessions() const { return sessions_; }
@@ -415,6 +422,8 @@ private:
     void say_hello(Instant now, const Endpoint& to, MemberId expected);
     void send(Instant now, MemberId to, const wire::Packet& packet);
     void send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet);
+    void send_in_turn(Instant now, protocol::Node::Send message);
+    void send_bulk(Instant now);
     void send_sections(Instant now, MemberId to, Peer& peer, ByteView sections);
     Bytes seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boot receiver_boot,
                std::uint64_t counter, ByteView body);
@@ -498,7 +507,9 @@ private:
     std::vector<storage::CachedPeer> cached_peers_;  ///< As last written in this life.
     Sessions sessions_;
     Outbox<Action> outbox_;
-    bool is_writing_ = false;    ///< A flushed write is not on the disk yet.
+    bool is_writing_ = false;  ///< A flushed write is not on the disk yet.
+    BulkQueue bulk_;
+    bool is_bulk_ = false;       ///< What is being sent comes from there.
     bool is_dependent_ = false;  ///< What is being sent depends on it.
     Instant next_housekeeping_ = Instant{} + kHousekeepingInterval;
     std::shared_ptr<RecordCache> records_;

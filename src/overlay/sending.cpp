@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <bit>
 #include <cassert>
+#include <functional>
 #include <utility>
 
 #include "base/limits.hpp"
@@ -95,7 +96,7 @@ void Overlay::transmit(const Endpoint& to, Bytes bytes, const Endpoint& from) {
 void Overlay::put_out(const Endpoint& to, Bytes bytes, const Endpoint& from) {
     ++counters_.datagrams_sent;
     counters_.bytes_sent += bytes.size();
-    outbox_.push(Transmit{to, std::move(bytes), is_dependent_, from});
+    outbox_.push(Transmit{to, std::move(bytes), is_dependent_, from, is_bulk_});
 }
 
 void Overlay::send(Instant now, MemberId to, const wire::Packet& packet) {
@@ -120,6 +121,36 @@ void Overlay::send(Instant now, MemberId to, const wire::Packet& packet) {
         counters_.bytes_sent - bytes;
 }
 
+void Overlay::send_in_turn(Instant now, protocol::Node::Send message) {
+    wire::Packet& packet = message.packet;
+    if (!std::ranges::all_of(packet, is_bulk)) {
+        if (!bulk_.is_backed_up() || std::ranges::none_of(packet, is_bulk)) {
+            send(now, message.to, packet);
+            return node_.give_back(std::move(packet));
+        }
+        wire::Packet urgent = packet;
+        std::erase_if(urgent, is_bulk);
+        std::erase_if(packet, std::not_fn(is_bulk));
+        send(now, message.to, urgent);
+    }
+    if (!bulk_.push(std::move(message))) ++counters_.bulk_dropped;
+    send_bulk(now);
+}
+
+void Overlay::allow_bulk(Instant now, std::size_t count) {
+    bulk_.allow(count);
+    send_bulk(now);
+}
+
+void Overlay::send_bulk(Instant now) {
+    is_bulk_ = true;
+    while (auto next = bulk_.pop()) {
+        send(now, next->to, next->packet);
+        node_.give_back(std::move(next->packet));
+    }
+    is_bulk_ = false;
+}
+
 /// While a write is under way, probes go in a datagram of their own: a member that waits for an
 /// answer must not wait for our disk. All else may depend on the write.
 void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet) {
@@ -138,7 +169,9 @@ void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packe
 void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView sections) {
     if (!ledger().lets_in(to)) return;
     if (peer.unheard_count < kUnheardMax) {
-        ++peer.unheard_count;
+        const bool is_counted = !is_bulk_ || now >= peer.bulk_counts_at;
+        if (is_counted) ++peer.unheard_count;
+        if (is_counted && is_bulk_) peer.bulk_counts_at = now + kBulkCountPause;
     } else {
         peer.is_confirmed = false;
         seek(now, to, peer);

@@ -129,7 +129,7 @@ inline constexpr std::size_t kStreamsMax = 4096;
 /// Expired streams whose last sequence is remembered, in case their publisher returns.
 /// At the limit: the oldest is forgotten; if it continues, its earlier events count as a gap.
 inline constexpr std::size_t kExpiredStreamsMax = 1024;
-/// Bytes of events above one fragment that a publisher is ahead of its receivers; at most an eighth
+/// Bytes of events that a publisher is ahead of its receivers; at most an eighth
 /// of `retention_bytes`.
 /// At the limit: requests to publish wait.
 inline constexpr std::size_t kWindowBytesMax = 2 * 1024 * 1024;
@@ -141,6 +141,12 @@ inline constexpr std::size_t kWindowMembersMax = 64;
 /// buffer of 212 kB (Linux's default) holds.
 /// At the limit: the rest is asked for later.
 inline constexpr std::size_t kInFlightMax = 160;
+/// Those of one stream that count for this limit. Further ones are on a long line, not in a buffer.
+/// At the limit: a stream from a near member requests no more.
+inline constexpr std::size_t kBufferedPartsMax = 96;
+/// Fragments of one stream that were requested and have not arrived: 25 MB a second at 40 ms.
+/// At the limit: the rest is asked for later.
+inline constexpr std::size_t kRequestWindowMax = 1024;
 /// Fragments sent in answer to one request, so that 60 bytes never cause a megabyte.
 /// At the limit: the rest is asked for again.
 inline constexpr std::size_t kRequestAnswerMax = 64;

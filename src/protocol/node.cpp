@@ -167,7 +167,15 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
     zones_.heard(now, from);
     settle(now);
     if (std::ranges::all_of(packet, is_of_user_events)) {
-        for (const wire::Section& section : packet) handle(now, from, section);
+        for (const wire::Section& section : packet) {
+            if (Channels::channel_of(section) != 0) {
+                handle(now, from, section);
+                continue;
+            }
+            // No other machine has to see these one by one.
+            events_.handle(now, from, section);
+            settle_spread();
+        }
         told_by_ = kNobody;
         return finish_events(now);
     }
@@ -236,41 +244,6 @@ void Node::advance(Instant now) {
         }
     }
     finish(now);
-}
-
-Outcome<EventSequence> Node::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
-                                     PublishOptions options) {
-    // Members drop events that are dated before a wipe, even if the clock of that wipe was ahead.
-    wall = std::max(WallTime{wall.unix_ms + clocks_.correction_ms()},
-                    wall_of(notices_.wiped_before(kEventsPart)));
-    const std::uint32_t channel = channels_.channel_of(topic);
-    auto sequence = channel == 0 ? events_.publish(now, wall, std::move(topic), std::move(payload),
-                                                   std::move(options))
-                                 : channels_.publish(now, wall, channel, std::move(topic),
-                                                     std::move(payload), std::move(options));
-    if (sequence && channel == 0 && own_streams_.published(now, epoch_, *sequence) &&
-        !GV_MUTANT(forget_open_stream))
-        outbox_.push(PersistStreams{.text = own_streams_.to_store(now), .is_opening = true});
-    finish_events(now);
-    return sequence;
-}
-
-void Node::close_stream(Instant now) {
-    if (own_streams_.is_empty() || GV_MUTANT(end_never_known)) return;
-    own_streams_.close();
-    outbox_.push(PersistStreams{own_streams_.to_store(now)});
-}
-
-void Node::announce_ends(Instant now) {
-    const auto text = own_streams_.take_announcement(now);
-    if (!text) return;
-    const MemberId self = membership_.self();
-    // The record may have this very value from our last start, and then reports no change.
-    events_.take_ends(now, self, parse_stream_ends(now, self, *text));
-    [[maybe_unused]] const auto version = records_.set(now, kStreamsKey, *text);
-    assert(version && "room is reserved for the daemon's keys");
-    outbox_.push(PersistStreams{own_streams_.to_store(now)});
-    settle(now);
 }
 
 Outcome<Version> Node::set_record(Instant now, std::string_view key, std::string_view value) {

@@ -160,6 +160,15 @@ public:
 
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                    PublishOptions options = {});
+    /// Consecutive events of one channel.
+    struct Run {
+        std::uint64_t first = 0;
+        std::uint32_t count = 0;
+        std::uint32_t channel = 0;
+    };
+    /// Publishes all entries of a well-formed batch (base/event_batch.hpp), or none. They share
+    /// datagrams.
+    Outcome<std::vector<Run>> publish_batch(Instant now, WallTime wall, ByteView batch);
     /// Stores where our stream ends. A later event opens it again.
     void close_stream(Instant now);
     /// If not, the next event on channel 0 causes a write.
@@ -364,6 +373,8 @@ private:
     bool settle_notices(Instant now);
     void obey_wipe(Instant now, const WipeOrder& order);
     void handle_notices(MemberId from, const wire::NoticeDigest& digest);
+    Outcome<EventSequence> add_event(Instant now, WallTime wall, std::string topic, Bytes payload,
+                                     PublishOptions options);
     void deliver(Events::Deliver& told);
     void deliver(const Events::Gap& gap);
     void moved(const wire::StreamId& stream);

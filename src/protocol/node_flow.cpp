@@ -319,7 +319,10 @@ void Node::flush(Instant now, Waiting& waiting) {
         const std::size_t count = wire::age_after(section) > 0 ? 2 : 1;
         // One section less than the maximum, because the overlay may add one of its own.
         if (size > room || section_count + count >= kSectionsMax) emit();
-        if (packet.empty()) packet = packets_.take();
+        if (packet.empty()) {
+            packet = packets_.take();
+            packet.reserve(std::min(waiting.sections.size(), kBudget / size));
+        }
         room -= size;
         section_count += count;
         packet.push_back(std::move(section));

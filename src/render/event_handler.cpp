@@ -94,8 +94,7 @@ private:
         if (!context_.may_begin) return ahead_.reset();
         const int ahead = hosts_ahead();
         const Instant now = context_.moment.now;
-        if (ahead != ahead_.value_or(0))
-            line_settled_at_ = ahead_ ? now + kNextHostDelay : now;
+        if (ahead != ahead_.value_or(0)) line_settled_at_ = ahead_ ? now + kNextHostDelay : now;
         ahead_ = ahead;
     }
 

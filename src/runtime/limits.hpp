@@ -24,12 +24,6 @@ inline constexpr std::size_t kSendQueueDatagramsMax = 2048;
 /// Their bytes, for sockets whose datagrams are larger than ours. If full, the newest is refused.
 /// At the limit: the newest is dropped and counted.
 inline constexpr std::size_t kSendQueueBytesMax = 4 * 1024 * 1024;
-/// Bulk datagrams that wait, in a queue of their own: a batch of 128 KiB for each of 64 members.
-/// At the limit: the newest is dropped and counted.
-inline constexpr std::size_t kBulkQueueDatagramsMax = 16'384;
-/// Their bytes. Datagrams of our size reach the other limit first.
-/// At the limit: the newest is dropped and counted.
-inline constexpr std::size_t kBulkQueueBytesMax = std::size_t{24} * 1024 * 1024;
 /// Interfaces on which a socket joins its group, those with the lowest numbers. Linux allows 20
 /// memberships per socket (net.ipv4.igmp_max_memberships).
 /// At the limit: those with higher numbers are left out.

@@ -74,7 +74,7 @@ inline constexpr std::size_t kFragmentBytesMax = 960;
 /// At the limit: cannot be more.
 inline constexpr std::size_t kFragmentsMax =
     (kEventBytesMax + kFragmentBytesMax - 1) / kFragmentBytesMax;
-/// Fragments asked for in one request section, and in flight per stream.
+/// Fragments asked for in one request section, and at first in flight per stream.
 /// At the limit: the rest is asked for later.
 inline constexpr std::size_t kRequestRangesMax = 32;
 /// Rumors in one section of feedback: at most 29 bytes each.

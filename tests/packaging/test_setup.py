@@ -41,7 +41,7 @@ STATE = """cat /etc/resolv.conf; find /etc -iname '*grapevine*' | sort
     grapevine info --json | grep dns_"""
 WEB = "web.service.grapevine.internal"
 WEB_ADDRESS = "192.0.2.3"
-FETCH = "curl -s http://web.one.grapevine.internal:8080/"
+FETCH = f"curl -s http://{WEB}:8080/"
 ASK_DAEMON = f"dig @127.0.0.1 -p 8600 +short +tries=1 {WEB}"
 OUR_FILES = r"grapevine\.conf|grapevine-dns|grapevine-names"
 DROP_IN = "/etc/systemd/resolved.conf.d/grapevine.conf"

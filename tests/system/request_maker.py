@@ -409,7 +409,9 @@ class Maker:
                 value = self.value(schema, parameter["name"])
                 request.query += [(parameter["name"], str(one))
                                   for one in (value if isinstance(value, list) else [value])]
-        if content := operation.get("requestBody", {}).get("content"):
+        if name == "publishBatch":
+            request.body = b"\1\0\0\0\2tab" * self.dice.choice([1, 5, 1024, 1025])
+        elif content := operation.get("requestBody", {}).get("content"):
             kind = self.dice.choice([*content, "application/json"])
             request.headers.append(("Content-Type", kind))
             request.body = self.json(content[kind]["schema"], 0.4, route)

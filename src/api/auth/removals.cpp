@@ -20,6 +20,7 @@ std::span<const Removal> removals() {
         Removal{"joinByInvitation", nothing},
         Removal{"rejoinOverlay", nothing},
         Removal{"publishEvent", nothing},
+        Removal{"publishBatch", nothing},
         Removal{"askQuery", nothing},
         Removal{"answerQuery", nothing},
         Removal{"openSession", nothing},

@@ -80,9 +80,10 @@ json::array parameters_of(const Route& route) {
 
 json::object request_body(const Route& route, Schemas& schemas) {
     json::object content;
-    content["application/json"] = json::object{{"schema", route.body_schema(schemas)}};
+    if (route.body != Body::bytes)
+        content["application/json"] = json::object{{"schema", route.body_schema(schemas)}};
     const json::object raw{{"schema", simple_schema<std::string>()}};
-    if (route.body == Body::event || route.body == Body::value)
+    if (route.body == Body::event || route.body == Body::value || route.body == Body::bytes)
         content["application/octet-stream"] = raw;
     if (route.body == Body::record) content["text/plain"] = raw;
     return {{"required", route.body != Body::optional_json}, {"content", std::move(content)}};

@@ -345,6 +345,7 @@ Routes event_routes() {
             .takes<EventBody>(Body::event)
             .answers<control::PublishReceipt>(202)
             .fails_with({ProblemKind::unsupported_media_type, ProblemKind::busy}),
+        batch_route(),
         Route("GET /v1/overlays/{overlay}/events", "followEvents", handle_events)
             .never_ends()
             .about("Follow an overlay",

@@ -25,12 +25,40 @@ void add_fields(AnswerFields& to, const PositionItem& item) {
                     {"It has moved over events that were gone when this daemon started."});
 }
 
+struct BatchItem {
+    std::string_view subscription;
+    std::string_view cursor;
+    std::string_view life;
+    std::uint64_t offset = 0;
+    WallTime seen_at;
+    std::size_t bytes = 0;
+};
+void add_fields(AnswerFields& to, const BatchItem& item, const control::LogItem::Event& first) {
+    to.name("BatchItem", "Raw events follow this line. See docs/reference/batches.md.");
+    to.add_constant("type", "batch");
+    to.add("subscription", item.subscription);
+    to.add("cursor", item.cursor, {"Before the first event."});
+    to.add("life", item.life);
+    to.add("offset", item.offset);
+    to.add("publisher", first.publisher);
+    to.add("epoch", first.epoch);
+    to.add_optional("channel", first.channel);
+    to.add("sequence", first.sequence);
+    to.add("published_at_ms", first.published_at.unix_ms);
+    to.add("seen_at_ms", item.seen_at.unix_ms);
+    to.add("bytes", item.bytes);
+}
+
 }  // namespace
 
 using control::LogItem;
 
 boost::json::object position_item_schema(Schemas& schemas) {
     return schema_of_answer<PositionItem>(schemas);
+}
+
+boost::json::object batch_item_schema(Schemas& schemas) {
+    return schema_of_answer<BatchItem, LogItem::Event>(schemas);
 }
 
 Outcome<std::shared_ptr<SessionSubscription>> SessionSubscription::open(
@@ -49,7 +77,7 @@ Outcome<std::shared_ptr<SessionSubscription>> SessionSubscription::open(
 void SessionSubscription::read(std::string& items, std::size_t bytes_max) {
     if (sent_bytes_ >= kSubscriptionWindowBytes) return;
     items_.swap(items);
-    reader_.read(kSubscriptionReadItemsMax, bytes_max, *this);
+    reader_.read(wants_batches_ ? kPageItemsMax : kSubscriptionReadItemsMax, bytes_max, *this);
     const client::LogReader::Position news = reader_.take_position();
     if (is_position_due_ || news != client::LogReader::Position::told)
         items_ += position("position", news);
@@ -72,6 +100,16 @@ void SessionSubscription::take(const LogItem& item, std::string_view cursor) {
 
 void SessionSubscription::take(const client::Missed& missed, std::string_view cursor) {
     items_ += session_item(encode_missed(missed, cursor, name_).json);
+}
+
+void SessionSubscription::take_batch(const LogItem& item, ByteView batch, std::string_view cursor) {
+    AnswerFields fields(items_ += "data: {");
+    add_fields(fields,
+               BatchItem{name_, cursor, reader_.life(), item.offset, item.seen_at, batch.size()},
+               std::get<LogItem::Event>(item.what));
+    // With room for the last line feed, which would otherwise move a large event once more.
+    items_.reserve(items_.size() + batch.size() + 3);
+    items_.append("}\n").append(as_text(batch)).append("\n");
 }
 
 std::string SessionSubscription::position(std::string_view type, client::LogReader::Position news) {

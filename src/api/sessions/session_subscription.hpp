@@ -23,6 +23,8 @@ public:
     SessionSubscription(std::string name, client::LogReader reader)
         : name_(std::move(name)), reader_(std::move(reader)) {}
 
+    /// See docs/reference/batches.md.
+    void send_batches() { wants_batches_ = true; }
     [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { is_position_due_ = reader_.offset() != reported_offset_; }
@@ -31,6 +33,8 @@ public:
 private:
     void take(const control::LogItem& item, std::string_view cursor) override;
     void take(const client::Missed& missed, std::string_view cursor) override;
+    [[nodiscard]] bool wants_batches() const override { return wants_batches_; }
+    void take_batch(const control::LogItem& item, ByteView batch, std::string_view cursor) override;
     [[nodiscard]] std::string position(std::string_view type,
                                        client::LogReader::Position news = {});
 
@@ -40,8 +44,10 @@ private:
     std::size_t sent_bytes_ = 0;
     std::uint64_t reported_offset_ = 0;
     bool is_position_due_ = false;
+    bool wants_batches_ = false;
 };
 
 boost::json::object position_item_schema(Schemas& schemas);
+boost::json::object batch_item_schema(Schemas& schemas);
 
 }  // namespace grapevine::api

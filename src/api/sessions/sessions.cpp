@@ -77,6 +77,7 @@ struct SessionNotice {
     std::string_view id{};
     std::optional<control::QueryCall> query{};
     std::optional<std::uint64_t> heartbeat_ms{};
+    bool has_batches = false;
 };
 void add_fields(AnswerFields& to, const SessionNotice& notice) {
     to.name("SessionNotice");
@@ -85,6 +86,8 @@ void add_fields(AnswerFields& to, const SessionNotice& notice) {
     to.add_optional("id", notice.id, {"Of the session, in its first item."});
     to.add_optional("heartbeat_ms", notice.heartbeat_ms,
                     {"In the first item: the longest pause between two lines of the stream."});
+    to.add_optional("has_batches", notice.has_batches,
+                    {"In the first item: subscriptions take the key `batches`."});
     to.add_optional("query", notice.query);
 }
 
@@ -92,6 +95,7 @@ boost::json::object session_item_schema(Schemas& schemas) {
     boost::json::array kinds{schema_of_answer<SessionNotice>(schemas),
                              stream_item_schema(schemas),
                              position_item_schema(schemas),
+                             batch_item_schema(schemas),
                              instances_item_schema(schemas),
                              keys_item_schema(schemas),
                              stale_item_schema(schemas)};
@@ -135,8 +139,10 @@ void handle_open_session(Service& service, const CallPointer& call) {
                                                    call->caller.token_id(), call->start_events());
     const std::string id = service.add_session(call->now, session);
     session->start();
-    session->send(encode(SessionNotice{
-        .type = "session", .id = id, .heartbeat_ms = kSessionHeartbeatPeriod.count()}));
+    session->send(encode(SessionNotice{.type = "session",
+                                       .id = id,
+                                       .heartbeat_ms = kSessionHeartbeatPeriod.count(),
+                                       .has_batches = true}));
 }
 
 /// The session of the path, if it has room for the part of the path.
@@ -151,6 +157,7 @@ Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) 
     const auto session = GV_TRY(session_with_room(service, call));
     wanted.id = call.path_value("part");
     const auto part = GV_TRY(SessionSubscription::open(session->log(), std::move(wanted)));
+    if (GV_TRY(call.query_truth("batches", false))) part->send_batches();
     SubscriptionStart start{part->cursor()};
     session->put(call.path_value("part"), part);
     return start;
@@ -302,6 +309,7 @@ Routes session_routes() {
             .about("Follow events and changes in a session",
                    "Its cursor is valid after restarts, and overrides `from`. After the item "
                    "`paused`, put it again with its cursor.")
+            .flag("batches", "1: events may come as raw batches.")
             .takes<SubscribeMessage>()
             .answers<SubscriptionStart>(),
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/lookups/{part}", "putLookup",

@@ -1,5 +1,6 @@
 #include "base/limits.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/line_publisher.hpp"
 
 namespace grapevine::cli {
 
@@ -18,9 +19,21 @@ struct Publish : OverlayCommand {
     Flag is_traced{this, "--trace",
                    "Let members record how they receive the event, and print its id for: grapevine "
                    "trace."};
+    Flag is_by_lines{this, "--lines", "Publish each line of --file or standard input as an event."};
+
+    Attempt<void> publish_lines(const std::string& source) {
+        if (*payload || *is_traced || !after->empty()) {
+            return fail(ExitCode::usage, "--lines takes no PAYLOAD, --trace or --after",
+                        "give the lines in --file or on standard input");
+        }
+        const std::uint64_t count = GV_TRY(LinePublisher(remote, *topic).publish(source));
+        if (*is_json) console.out << pretty(json::object{{"count", count}});
+        return {};
+    }
 
     Attempt<void> run() override {
         const std::string source = file->empty() ? "-" : *file;
+        if (*is_by_lines) return publish_lines(source);
         const std::string bytes =
             *payload ? **payload : GV_TRY(read_bytes(source, kEventPayloadBytesMax, console));
         if (bytes.size() > kEventPayloadBytesMax) {
@@ -50,6 +63,7 @@ void add_publish(Commands& commands) {
   grapevine publish deploy.started "version 12"
   grapevine publish config.changed --file app.json
   date | grapevine publish clock.tick
+  seq 1000 | grapevine publish --lines numbers
   grapevine trace "$(grapevine publish --trace deploy.started)")#");
 }
 

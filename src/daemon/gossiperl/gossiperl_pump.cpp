@@ -200,6 +200,10 @@ void GossiperlPump::publish(control::Publish wanted,
 }
 
 Outcome<control::PublishReceipt> GossiperlPump::publish_now(control::Publish wanted) {
+    if (wanted.is_batch) {
+        return refuse(Refusal::Code::conflict, "gossiperl overlays take no batches",
+                      "publish each event by itself");
+    }
     GV_TRY_VOID(check_message(wanted.topic, wanted.payload));
     if (wanted.is_traced || !wanted.after.empty()) {
         return refuse(Refusal::Code::conflict,

@@ -57,6 +57,8 @@ void complete_view(control::OverlayView& view, const HostedOverlay& entry, const
     }
     view.counters.emplace_back("news_waiting", entry.news->waiting());
     view.counters.emplace_back("news_dropped_total", entry.news->dropped());
+    view.counters.emplace_back("subscribers_missed_total",
+                               entry.log ? entry.log->overrun_count() : 0);
     if (is_gossiperl(entry.spec)) return;
     view.counters.emplace_back("sql_answered_total", entry.sql.answered);
     view.counters.emplace_back("sql_refused_total", entry.sql.refused);

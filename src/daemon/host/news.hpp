@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/event_log.hpp"
+#include "client/event_run.hpp"
 #include "control/log.hpp"
 #include "daemon/limits.hpp"
 
@@ -27,8 +28,8 @@ public:
             const bool is_full =
                 waiting_.size() >= kNewsWaitingMax || bytes_ + cost > kNewsBytesMax;
             if (lost_ > 0 || (is_full && !waiting_.empty())) {
-                ++lost_;
-                ++dropped_;
+                lost_ += client::count_of(item);
+                dropped_ += client::count_of(item);
                 continue;
             }
             bytes_ += cost;

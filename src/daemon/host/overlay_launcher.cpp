@@ -93,10 +93,12 @@ constexpr Duration kVisitMax = std::chrono::milliseconds(1);
 bool is_short_work(const std::vector<control::LogItem>& items, std::size_t reader_count) {
     constexpr std::size_t kCostMax = std::size_t{128} * 1024;
     constexpr std::size_t kWriteCost = 4096;  // A system call takes as long as so many bytes.
+    constexpr std::size_t kEventCost = 256;
     std::size_t cost = kWriteCost;
     for (const control::LogItem& item : items) {
         if (!std::holds_alternative<control::LogItem::Event>(item.what)) return false;
-        cost += client::cost_of(item);
+        // A reader may want JSON for each event of a run.
+        cost += client::cost_of(item) + (client::count_of(item) - 1) * kEventCost;
     }
     return cost <= kCostMax / std::max<std::size_t>(reader_count, 1);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/event_run.hpp"
 #include "daemon/gossiperl/gossiperl_views.hpp"
 #include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/pump/event_ids.hpp"
@@ -22,6 +23,11 @@ constexpr Duration kBurstGather = std::chrono::microseconds(750);
 /// An SD card takes some tens of milliseconds. A disk that hangs must not stop a publisher.
 constexpr Duration kOpeningPatience = std::chrono::milliseconds(250);
 
+bool opens_stream(const control::PublishReceipt& receipt) {
+    const auto is_first = [](const auto& each) { return each.channel == 0 && each.sequence == 1; };
+    return is_first(receipt) || std::ranges::any_of(receipt.runs, is_first);
+}
+
 }  // namespace
 
 EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket)
@@ -35,6 +41,7 @@ EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& 
 
 Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wanted) {
     GV_TRY_VOID(overlay_.gates().check_may_change());
+    if (wanted.is_batch) return publish_batch(wanted.payload);
     protocol::PublishOptions options;
     options.is_traced = wanted.is_traced;
     for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));
@@ -56,6 +63,21 @@ Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wan
     const auto& membership = overlay_.node().membership();
     return control::PublishReceipt{id_text(membership.self()), overlay_.node().epoch().value(),
                                    event->value(), channel};
+}
+
+Outcome<control::PublishReceipt> EventRequests::publish_batch(ByteView batch) {
+    const Instant now = pump_.loop.now();
+    const auto runs = overlay_.node(now)->publish_batch(now, runtime::wall_now(), batch);
+    if (!runs) return std::unexpected(runs.error());
+    control::PublishReceipt receipt{id_text(overlay_.node().membership().self()),
+                                    overlay_.node().epoch().value()};
+    for (const auto& run : *runs) receipt.runs.push_back({run.first, run.count, run.channel});
+    if (opens_stream(receipt)) {
+        pump_.drain_change();
+    } else {
+        pump_.drain();
+    }
+    return receipt;
 }
 
 void EventRequests::set_interest(std::vector<std::string> patterns) {
@@ -106,6 +128,7 @@ void EventRequests::reuse(std::vector<control::LogItem>& news) {
         if (event == nullptr || spare_events_.size() == kDatagramBatch) continue;
         event->payload.reset();
         event->after.clear();
+        event->count = 1;
         spare_events_.push_back(std::move(*event));
     }
 }
@@ -116,7 +139,7 @@ void EventRequests::publish(control::Publish wanted,
         return publishes_.publish(std::move(wanted), std::move(reply));
     publishes_.publish(std::move(wanted),
                        [this, reply = std::move(reply)](PublishQueue::Receipt receipt) {
-                           if (!receipt || receipt->channel != 0 || receipt->sequence != 1)
+                           if (!receipt || !opens_stream(*receipt))
                                return reply(std::move(receipt));
                            answer_when_stored(*std::move(receipt), reply);
                        });
@@ -134,11 +157,11 @@ void EventRequests::answer_when_stored(control::PublishReceipt receipt,
     pump_.writes.when_written([answer](const Outcome<void>& /*either way*/) { answer(); });
 }
 
-// Waits until our own network has sent the queued datagrams. Those that do not fit into the queue
-// of the socket are lost, and other members must repair the loss.
+// Waits until our own network has sent the queued datagrams, so that the queue stays short.
 Instant EventRequests::publish_at(Instant now) {
     constexpr Duration kSendPause = std::chrono::milliseconds(2);
-    if (socket_.waiting() > kSendQueueDatagramsMax / 2) return now + kSendPause;
+    if (socket_.waiting() + overlay_.bulk_waiting() > 2 * kBulkDatagramsMax)
+        return now + kSendPause;
     return overlay_.node(now)->publish_at(now);
 }
 
@@ -211,9 +234,24 @@ void EventRequests::leave_clients() {
     passed_.reset();
 }
 
-void EventRequests::on_delivered(const overlay::Overlay::EventDelivered& delivered) {
+void EventRequests::on_delivered(const overlay::Overlay::EventDelivered& delivered,
+                                 control::LogItem* last) {
+    if (last == nullptr || !join_run(*delivered.event, *last)) pump_.note(log_item_of(delivered));
+    delivered_stream_ = delivered.event->stream;
     tell_clients(*delivered.event);
-    pump_.note(log_item_of(delivered));
+}
+
+bool EventRequests::join_run(const protocol::Event& event, control::LogItem& last) const {
+    auto* const run = std::get_if<control::LogItem::Event>(&last.what);
+    if (run == nullptr || event.stream != delivered_stream_ ||
+        event.sequence.value() != run->sequence + run->count)
+        return false;
+    const bool is_joined = event.published_at == run->published_at && !event.is_traced &&
+                           !run->is_traced && !event.has_dependencies && run->after.empty() &&
+                           client::extend_run(*run, {event.topic, *event.payload});
+    // Events with one date were published within a millisecond, and the run has one age for all.
+    if (is_joined && run->count == 2) run->existed_at += std::chrono::milliseconds(1);
+    return is_joined;
 }
 
 void EventRequests::on_member_changed(const protocol::MemberChange& change) {

@@ -43,7 +43,8 @@ public:
     /// What the readers of the log want, as patterns of topics.
     void set_interest(std::vector<std::string> patterns);
 
-    void on_delivered(const overlay::Overlay::EventDelivered& delivered);
+    /// `last`: the newest item that is not passed on yet, or null. The event may join it.
+    void on_delivered(const overlay::Overlay::EventDelivered& delivered, control::LogItem* last);
     /// Takes the memory of the events among news that were passed on.
     void reuse(std::vector<control::LogItem>& news);
     void on_member_changed(const protocol::MemberChange& change);
@@ -54,6 +55,8 @@ public:
 private:
     [[nodiscard]] Instant publish_at(Instant now);
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
+    Outcome<control::PublishReceipt> publish_batch(ByteView batch);
+    bool join_run(const protocol::Event& event, control::LogItem& last) const;
     void answer_when_stored(control::PublishReceipt receipt,
                             control::Reply<control::PublishReceipt> reply);
     [[nodiscard]] control::LogItem::Event log_item_of(
@@ -68,7 +71,8 @@ private:
     overlay::Overlay& overlay_ = pump_.overlay;
     const runtime::UdpSocket& socket_;
     Instant started_at_ = pump_.loop.now();
-    Instant published_at_;  ///< When the last `publish_now` ended.
+    Instant published_at_;             ///< When the last `publish_now` ended.
+    wire::StreamId delivered_stream_;  ///< Of the last delivered event.
     std::unique_ptr<ClientDoor> clients_;
     std::optional<PassedEvents> passed_;  ///< From `open_clients` until `leave_clients`.
     std::vector<std::string> reader_topics_;

@@ -49,6 +49,7 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
     std::unique_ptr<Pump> pump(new Pump(loop, resolver, std::move(sinks)));
     runtime::UdpOptions options;
     options.bind = bind;
+    options.is_for_bulk = true;
     auto socket = runtime::UdpSocket::open(
         loop, options,
         {[pump = pump.get()](std::span<const runtime::Received> datagrams) {
@@ -273,8 +274,10 @@ void Pump::relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets
 // -- Outputs --
 
 void Pump::transmit(overlay::Overlay::Transmit transmit) {
-    runtime::Outgoing datagram{
-        .to = transmit.to, .bytes = std::move(transmit.bytes), .from = transmit.from};
+    runtime::Outgoing datagram{.to = transmit.to,
+                               .bytes = std::move(transmit.bytes),
+                               .from = transmit.from,
+                               .is_bulk = transmit.is_bulk};
     if (!writes_->must_wait(transmit.is_dependent)) return socket_->queue(std::move(datagram));
     writes_->hold(
         [this, held = std::move(datagram)]() mutable { socket_->queue(std::move(held)); });
@@ -294,7 +297,19 @@ void Pump::when_written(std::move_only_function<void(Outcome<void>)> done) {
     parts_->map.when_written(std::move(done));
 }
 
+// In portions, between which the loop reads the socket and answers probes.
+void Pump::send_bulk() {
+    constexpr Duration kSendPause = std::chrono::milliseconds(1);
+    const Instant now = loop_.now();
+    const bool has_room = socket_->waiting() + writes_->held() < kBulkDatagramsMax;
+    overlay_->allow_bulk(now, has_room ? kBulkDatagramsMax : 0);
+    perform(now);
+    if (overlay_->bulk_waiting() > 0 && !bulk_timer_.is_armed())
+        bulk_timer_.arm(has_room ? now : now + kSendPause);
+}
+
 void Pump::settle() {
+    send_bulk();
     socket_->flush();
     arm();
     if (!news_.empty()) pass_news();
@@ -407,7 +422,7 @@ void Pump::perform(Instant now) {
                     note(std::move(record));
                 },
                 [&](overlay::Overlay::EventDelivered& delivered) {
-                    parts_->events.on_delivered(delivered);
+                    parts_->events.on_delivered(delivered, news_.empty() ? nullptr : &news_.back());
                 },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
@@ -522,7 +537,8 @@ control::OverlayView Pump::view() const {
     for (const auto& [id, value] : overlay_->rollout().values())
         view.settings.push_back({live_setting_name(id), live_value_text(id, value), "overlay"});
     const auto& socket = socket_->counters();
-    view.counters.emplace_back("socket_send_overflow_total", socket.send_overflow);
+    view.counters.emplace_back("socket_send_overflow_total",
+                               socket.send_overflow + overlay_->counters().bulk_dropped);
     view.counters.emplace_back("socket_send_failed_total", socket.send_failed);
     view.counters.emplace_back("socket_unreachable_total", socket.unreachable);
     view.counters.emplace_back("socket_oversize_total", socket.received_oversize);

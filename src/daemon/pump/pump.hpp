@@ -134,6 +134,7 @@ private:
     /// once per batch of datagrams.
     void perform(Instant now);
     void settle();
+    void send_bulk();
     void pass_news();
     void arm();
     void transmit(overlay::Overlay::Transmit transmit);
@@ -157,6 +158,7 @@ private:
     overlay::PathReporter path_reporter_;
     Instant armed_at_{};
     runtime::Timer farewell_timer_;
+    runtime::Timer bulk_timer_{loop_, [this] { settle(); }};
     std::vector<control::LogItem> news_;
     std::optional<WriteDriver> write_driver_;
     storage::Writes* writes_ = nullptr;  ///< Of `write_driver_`.

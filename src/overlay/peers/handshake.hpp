@@ -38,6 +38,9 @@ inline constexpr Duration kUnansweredLife = std::chrono::seconds(5);
 /// request, while we were cut off). From then on, our datagrams must be large enough to get a
 /// challenge again.
 inline constexpr std::uint8_t kUnheardMax = 4;
+/// Events get no answers, so of those in this time only one counts. Otherwise each datagram of a
+/// stream would be copied and get a tag.
+inline constexpr Duration kBulkCountPause = std::chrono::milliseconds(100);
 /// Between two races of the addresses of a member that does not answer.
 inline constexpr Duration kRacePause = std::chrono::milliseconds(250);
 /// The same if it is only silent: much of what we send needs no answer.

@@ -61,6 +61,7 @@ struct Peer {
     Boot paired_boot;
     bool awaits_introduction = false;  ///< We have sent ours.
     std::uint8_t unheard_count = 0;    ///< Datagrams sent to it since it was last heard.
+    Instant bulk_counts_at{};  ///< From then on, a datagram of events counts as one of these.
     std::optional<crypto::Cookie> cookie;
     Instant cookie_expires{};
     std::optional<KeyId> heard_under;  ///< The key of its last datagram.

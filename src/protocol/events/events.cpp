@@ -16,26 +16,9 @@
 namespace grapevine::protocol {
 namespace {
 
-Outcome<void> check_publish(std::string_view topic, const Bytes& payload) {
-    if (topic.empty()) {
-        return refuse(Refusal::Code::invalid, "the topic is empty", "name it", "topic");
-    }
-    if (topic.size() > kTopicBytesMax) {
-        return refuse_size("the topic", topic.size(), kTopicBytesMax, "topic");
-    }
-    if (!is_plain(topic)) {
-        return refuse(Refusal::Code::invalid, "the topic has control characters",
-                      "use printable text for topics", "topic");
-    }
-    if (payload.size() > kEventPayloadBytesMax) {
-        return refuse(Refusal::Code::over_limit,
-                      fmt::format("the payload has {} bytes", payload.size()),
-                      fmt::format("at most {} are possible; store it elsewhere and publish where",
-                                  kEventPayloadBytesMax),
-                      "payload");
-    }
-    return {};
-}
+/// An event that so many have overtaken is lost and not late. In a flood, its publisher's window
+/// fills long before `repair_delay` is over.
+constexpr std::size_t kOvertakenCount = 64;
 
 bool is_large(std::size_t total_bytes) {
     return fragment_count_of(total_bytes) > kEagerFragmentsMax;
@@ -107,6 +90,27 @@ void Events::begin_life(Epoch epoch) {
     flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), Repair(self_), kNever, {}, {}});
 }
 
+Outcome<void> Events::check_publish(std::string_view topic, ByteView payload) {
+    if (topic.empty()) {
+        return refuse(Refusal::Code::invalid, "the topic is empty", "name it", "topic");
+    }
+    if (topic.size() > kTopicBytesMax) {
+        return refuse_size("the topic", topic.size(), kTopicBytesMax, "topic");
+    }
+    if (!is_plain(topic)) {
+        return refuse(Refusal::Code::invalid, "the topic has control characters",
+                      "use printable text for topics", "topic");
+    }
+    if (payload.size() > kEventPayloadBytesMax) {
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("the payload has {} bytes", payload.size()),
+                      fmt::format("at most {} are possible; store it elsewhere and publish where",
+                                  kEventPayloadBytesMax),
+                      "payload");
+    }
+    return {};
+}
+
 Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                        PublishOptions options) {
     GV_TRY_VOID(check_publish(topic, payload));
@@ -132,8 +136,11 @@ Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string t
     quiet_rounds_ = 0;
     pace_.published(now);
     // Without digests something else repairs losses, and no driver waits for `publish_at`.
-    if (event->payload->size() > kFragmentBytesMax && config_.has_frontier_digests)
-        window_.published(now, sequence.value(), cost_of(*event));
+    if (config_.has_frontier_digests) {
+        using enum SendWindow::Size;
+        window_.published(now, sequence.value(), cost_of(*event),
+                          event->payload->size() > kFragmentBytesMax ? large : small);
+    }
     keep(now, event);
     ++counters_.published;
     ++counters_.delivered;
@@ -181,7 +188,7 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
     flow->event_bytes = fragment.total_bytes;
     flow->repair.note_sent(from, sequence);
     note_publisher(now, from, *flow);
-    const bool was_asked = flow->repair.arrived({sequence, fragment.index}, load_);
+    const bool was_asked = flow->repair.arrived(now, {sequence, fragment.index}, load_);
     Stream::Completed whole;
     const MemberId pushed_by = was_asked ? kNobody : from;
     switch (flow->stream.accept(fragment, pushed_by, load_, retention_.pool(), whole)) {
@@ -212,9 +219,16 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
             break;
     }
     settle(now, *flow);
-    if (was_asked) request_more(now, *flow);
+    if (was_asked) return request_more(now, *flow);
+    if (flow->due == kNever) return;
     // No member sends the rest of a large event without a request.
-    if (is_large(fragment.total_bytes) && !was_asked && flow->due != kNever) schedule(*flow, now);
+    if (is_large(fragment.total_bytes)) {
+        // A new attempt would count the requests under way as silence of their source.
+        if (flow->repair.in_flight().empty()) return schedule(*flow, now);
+        return request(now, *flow);
+    }
+    if (whole.event && flow->stream.waiting_count() == kOvertakenCount)
+        schedule(*flow, std::min(flow->due, now + config_.repair_delay / 8));
 }
 
 void Events::trace(Instant now, const Event& event, const Flow& flow, const Arrival& arrival) {
@@ -474,7 +488,7 @@ void Events::check_invariants() const {
     for (const auto& [id, flow] : flows_) {
         assert(id == flow.stream.id());
         flow.stream.check_invariants();
-        in_flight += flow.repair.in_flight().size();
+        in_flight += flow.repair.buffered();
         if (flow.due != kNever) ++timers;
         assert(flow.stream.is_behind() == (flow.due != kNever));
         assert(flow.stream.is_behind() || flow.repair.in_flight().empty());

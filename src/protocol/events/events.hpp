@@ -63,7 +63,7 @@ namespace grapevine::protocol {
 ///    lack.
 /// 3. *Repair.* A missing event is requested after `repair_delay`: first from members that
 ///    announced it or sent later events, then from random members, then from the publisher,
-///    every `repair_retry`, kRequestRangesMax parts at a time, and more when they arrive. If a
+///    every `repair_retry`, a `RequestWindow` of parts at a time, and more when they arrive. If a
 ///    member does not have it, the next one that claims to have it is asked at once.
 /// 4. *Frontier digest.* Every `frontier_interval` (and when the summary of a ping differs),
 ///    the frontiers are compared with one random member, in both directions. This finds the
@@ -121,7 +121,7 @@ namespace grapevine::protocol {
 /// reports this to its parent in the tree every half `frontier_interval`. Each member on the way
 /// passes on the worst report that it got, and at the publisher `publish_at` says when the next
 /// event may be sent. This is advice: `publish` accepts each event, and the driver decides what to
-/// do with those that come too early. Events above one fragment are also limited by their bytes
+/// do with those that come too early. Events are also limited by their bytes
 /// (send_window.hpp).
 ///
 /// Memory: kStreamsMax streams, `retention_bytes`, kWaitingBytesMax, kAssembliesMax,
@@ -205,11 +205,15 @@ public:
     /// changed. We deliver our own events to our subscribers too.
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                    PublishOptions options = {});
+    /// What `publish` checks of topic and payload.
+    static Outcome<void> check_publish(std::string_view topic, ByteView payload);
 
     /// When to publish the next event so that all members can keep up; a time up to `now` means at
     /// once. Call `held_up` if an event had to wait for that time, or was refused.
     [[nodiscard]] Instant publish_at(Instant now);
-    void held_up() { pace_.held_up(); }
+    void held_up();
+    /// The member for which events have had to wait again and again for long; or nobody.
+    [[nodiscard]] MemberId held_up_by(Instant now) const { return hold_up_.culprit(now); }
     /// Drops events that were published before `before`, and refuses them from now on. Members that
     /// lack them report a gap.
     void wipe(WallTime before);
@@ -374,7 +378,7 @@ private:
     [[nodiscard]] Duration patience(Instant now, const Flow& flow) const;
     bool give_up(Instant now, Flow& flow);
     MemberId choose_source(Flow& flow);
-    void request(Instant now, Flow& flow, std::size_t parts_max);
+    void request(Instant now, Flow& flow);
     void request_more(Instant now, Flow& flow);
     void turn_from(Instant now, Flow& flow, MemberId from);
     bool answer_range(MemberId to, wire::StreamId id, const wire::EventRequest::Range& range,
@@ -432,6 +436,7 @@ private:
     Load load_;
     Pace pace_;
     SendWindow window_;
+    HoldUp hold_up_;
     std::map<wire::StreamId, Relayed> relayed_;
     Traces traces_;
     Causal causal_;

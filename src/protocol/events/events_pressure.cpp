@@ -1,5 +1,6 @@
 // Reports about members that cannot keep up with a stream. They go along its tree to the publisher.
-// Also the questions of a publisher of large events. See events.hpp, pressure.hpp, send_window.hpp.
+// Also the questions of a publisher about its window. See events.hpp, pressure.hpp,
+// send_window.hpp.
 
 #include <algorithm>
 
@@ -13,7 +14,12 @@ Instant Events::publish_at(Instant now) {
     constexpr Duration kWindowPause = std::chrono::milliseconds(2);
     if (now < own_past_until_ && !has_own_past()) return now + kWindowPause;
     const Instant paced = pace_.ready_at(now);
-    return window_.is_full() ? std::max(paced, now + kWindowPause) : paced;
+    return window_.is_closed(now) ? std::max(paced, now + kWindowPause) : paced;
+}
+
+void Events::held_up() {
+    pace_.held_up();
+    if (const auto cause = pressure(now_)) hold_up_.note(now_, cause->slowest.slowest);
 }
 
 std::optional<Pace::State> Events::pressure(Instant now) const {

@@ -35,10 +35,11 @@ void Events::repair(Instant now, Flow& flow) {
     const bool is_good = repair.has_progress && claim != nullptr && claim->has(head);
     if (!is_good) {
         if (!repair.has_progress) repair.note_silence(repair.source, head);
-        repair.source = choose_source(flow);
+        const MemberId source = choose_source(flow);
+        if (std::exchange(repair.source, source) != source) repair.window = {};
     }
     repair.has_progress = false;
-    request(now, flow, kRequestRangesMax);
+    request(now, flow);
     schedule(flow, now + jittered(random_, config_.repair_retry));
 }
 
@@ -114,22 +115,29 @@ MemberId Events::choose_source(Flow& flow) {
     return others.empty() ? kNobody : others.front();
 }
 
-void Events::request(Instant now, Flow& flow, std::size_t parts_max) {
+void Events::request(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
     if (repair.source == kNobody || GV_MUTANT(no_repair)) return;
-    const std::size_t window =
-        kRequestRangesMax - std::min(kRequestRangesMax, repair.in_flight().size());
-    const std::size_t room = kInFlightMax - std::min(kInFlightMax, load_.in_flight);
     // If we know the frontier of the source, we request nothing above it.
     const Repair::Claim* claim = repair.claim_of(repair.source);
     const bool is_bounded = claim != nullptr && claim->has(flow.stream.head());
-    const std::uint64_t last = is_bounded ? claim->highest : flow.stream.known();
+    std::uint64_t last = is_bounded ? claim->highest : flow.stream.known();
+    // We would refuse the parts of more events than we can put together.
+    if (flow.event_bytes > kFragmentBytesMax)
+        last = std::min(last,
+                        flow.stream.head() + flow.stream.waiting_count() + kAssembliesMax / 2 - 1);
     const std::vector<Part> parts =
-        flow.stream.missing(last, std::min({window, room, parts_max}), repair.in_flight());
+        flow.stream.missing(last, repair.room(load_), repair.in_flight());
     if (parts.empty()) return;
 
     wire::EventRequest request{flow.stream.id(), {}};
+    std::size_t count = 0;
     for (const Part& part : parts) {
+        if (count == kRequestAnswerMax || request.ranges.size() == kRequestRangesMax) {
+            outbox_.push(Send{repair.source, std::exchange(request, {flow.stream.id(), {}})});
+            count = 0;
+        }
+        ++count;
         repair.asked(now, part, load_);
         const EventSequence sequence{part.sequence};
         if (!request.ranges.empty()) {
@@ -164,12 +172,18 @@ void Events::turn_from(Instant now, Flow& flow, MemberId from) {
     schedule(flow, now);
 }
 
-// Requests the next half of the window when one half has arrived. So the source never waits, and a
-// long backlog takes its size divided by the bandwidth, not a round trip per window.
+// Requests more while half of the window, or most of a large one, is still under way. So the source
+// never waits, and a long backlog takes its size divided by the bandwidth, not a round trip per
+// window.
 void Events::request_more(Instant now, Flow& flow) {
     if (!flow.stream.is_behind() || flow.due == kNever) return;
-    if (flow.repair.in_flight().size() > kRequestRangesMax / 2) return;
-    request(now, flow, kRequestRangesMax);
+    // The search for missing parts passes all that are requested, so not each arrival makes one.
+    constexpr std::size_t kStep = kRequestRangesMax / 2;
+    const std::size_t open = flow.repair.in_flight().size();
+    const std::size_t window = flow.repair.window.size();
+    if (open + std::min(window, kBufferedPartsMax) / 2 > window) return;
+    if (open > kStep && open % kStep != 0) return;
+    request(now, flow);
 }
 
 void Events::take(MemberId from, const wire::EventRequest& request) {

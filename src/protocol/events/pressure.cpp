@@ -104,6 +104,7 @@ void Pace::published(Instant now) {
     if (!state_) return;
     next_ = std::max(next_, now) +
             std::chrono::duration_cast<Duration>(std::chrono::duration<double>(1 / limit_));
+    next_ = std::min(next_, now + kDebtMax);
 }
 
 std::optional<Pace::State> Pace::state(Instant now) const {

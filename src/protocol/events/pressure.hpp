@@ -67,6 +67,8 @@ public:
     static constexpr Duration kIgnored = std::chrono::minutes(5);
     static constexpr Duration kPatienceWithAll = std::chrono::seconds(60);
     static constexpr Duration kBurst = std::chrono::milliseconds(250);
+    /// A batch is published whole. At kRateMin, the next event would otherwise wait for a minute.
+    static constexpr Duration kDebtMax = std::chrono::seconds(2);
     static constexpr std::size_t kLaggardsMax = 64;
 
     /// `interval`: time between reports of a member that is behind.
@@ -109,6 +111,30 @@ private:
     Instant deaf_until_{};
     Instant next_{};  ///< When the bucket would be full again; GCRA's theoretical arrival time.
     std::map<MemberId, Laggard> laggards_;
+};
+
+/// Tells a lasting wait for other members from that after a burst or a failure.
+class HoldUp {
+public:
+    /// Shorter than the patience after which a member is left behind.
+    static constexpr Duration kLong = std::chrono::seconds(20);
+    /// Longer than refused clients wait before they try again.
+    static constexpr Duration kPause = std::chrono::seconds(5);
+
+    /// An event waits for `member`.
+    void note(Instant now, MemberId member) {
+        if (member_ == kNobody || now - last_ > kPause) first_ = now;
+        last_ = now;
+        member_ = member;
+    }
+    [[nodiscard]] MemberId culprit(Instant now) const {
+        return last_ - first_ >= kLong && now - last_ <= kPause ? member_ : kNobody;
+    }
+
+private:
+    MemberId member_ = kNobody;
+    Instant first_{};
+    Instant last_{};
 };
 
 }  // namespace grapevine::protocol

@@ -45,25 +45,39 @@ std::vector<MemberId> Repair::holders(std::uint64_t sequence) const {
 }
 
 void Repair::asked(Instant now, const Part& part, Load& load) {
-    const bool is_new = in_flight_.insert_or_assign(part, now).second;
-    if (is_new) ++load.in_flight;
+    load.in_flight -= buffered();
+    in_flight_.insert_or_assign(in_flight_.end(), part, now);
+    load.in_flight += buffered();
 }
 
-bool Repair::arrived(const Part& part, Load& load) {
-    const std::size_t count = in_flight_.erase(part);
-    load.in_flight -= count;
-    return count > 0;
+bool Repair::arrived(Instant now, const Part& part, Load& load) {
+    const auto request = in_flight_.find(part);
+    if (request == in_flight_.end()) return false;
+    window.arrived(now - request->second);
+    load.in_flight -= buffered();
+    in_flight_.erase(request);
+    load.in_flight += buffered();
+    return true;
 }
 
 void Repair::expire(Instant limit, Load& load) {
-    load.in_flight -=
-        std::erase_if(in_flight_, [limit](const auto& entry) { return entry.second <= limit; });
+    load.in_flight -= buffered();
+    if (std::erase_if(in_flight_, [limit](const auto& entry) { return entry.second <= limit; }) > 0)
+        window.lost();
+    load.in_flight += buffered();
 }
 
 void Repair::drop_below(std::uint64_t head, Load& load) {
-    const auto end = in_flight_.lower_bound(Part{head, 0});
-    load.in_flight -= static_cast<std::size_t>(std::distance(in_flight_.begin(), end));
-    in_flight_.erase(in_flight_.begin(), end);
+    if (in_flight_.empty()) return;
+    load.in_flight -= buffered();
+    in_flight_.erase(in_flight_.begin(), in_flight_.lower_bound(Part{head, 0}));
+    load.in_flight += buffered();
+}
+
+std::size_t Repair::room(const Load& load) const {
+    const std::size_t own = window.size() - std::min(window.size(), in_flight_.size());
+    const std::size_t shared = kInFlightMax - std::min(kInFlightMax, load.in_flight);
+    return buffered() + shared >= kBufferedPartsMax ? own : std::min(own, shared);
 }
 
 void Repair::watch_hole(Instant now, std::uint64_t head, std::uint64_t known) {

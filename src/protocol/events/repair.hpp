@@ -6,6 +6,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "protocol/events/request_window.hpp"
 #include "protocol/events/stream.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
@@ -56,12 +57,18 @@ public:
 
     void asked(Instant now, const Part& part, Load& load);
     /// True if the part was requested and had not arrived yet.
-    bool arrived(const Part& part, Load& load);
+    bool arrived(Instant now, const Part& part, Load& load);
     /// Removes requests sent at or before `limit`: they were lost, or the event was not there.
     void expire(Instant limit, Load& load);
     /// Removes requests for events below `head`, which were delivered or given up.
     void drop_below(std::uint64_t head, Load& load);
     [[nodiscard]] const std::map<Part, Instant>& in_flight() const { return in_flight_; }
+    /// What these add to `Load::in_flight`.
+    [[nodiscard]] std::size_t buffered() const {
+        return std::min(in_flight_.size(), kBufferedPartsMax);
+    }
+    /// How many further parts may be requested.
+    [[nodiscard]] std::size_t room(const Load& load) const;
 
     // -- The hole at the head --
 
@@ -79,6 +86,7 @@ public:
     // -- The present attempt --
 
     std::uint32_t attempt = 0;  ///< Selects the next source.
+    RequestWindow window;       ///< Towards `source`.
     MemberId source = kNobody;  ///< The member that we asked last.
     bool has_progress = false;  ///< A new part arrived since the last attempt.
     /// The last events that we learned of from a frontier, and not from a later event.

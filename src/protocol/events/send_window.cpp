@@ -10,13 +10,21 @@ namespace {
 
 /// With half of kWindowBytesMax for each answer, this allows 200 MB a second.
 constexpr Duration kAskPauseMin = std::chrono::milliseconds(5);
+/// Publishers are not even, and a waiting one is woken only every few milliseconds.
+constexpr Duration kSmallBurst = std::chrono::milliseconds(10);
 
 }  // namespace
 
-void SendWindow::published(Instant now, std::uint64_t sequence, std::size_t bytes) {
+void SendWindow::published(Instant now, std::uint64_t sequence, std::size_t bytes, Size size) {
     expire(now);
     if (now - ask_at_ > limits_.lag) members_.clear();
-    sent_.push_back({sequence, bytes, now});
+    if (size == Size::large) large_bytes_ += bytes;
+    if (size == Size::small && is_full()) {
+        const Duration each = Duration(std::chrono::seconds(1)) / kSmallRateMin;
+        small_ready_at_ = std::max(small_ready_at_, now - kSmallBurst) + each;
+    }
+    if (!is_full()) small_ready_at_ = {};
+    sent_.push_back({sequence, static_cast<std::uint32_t>(bytes), size, now});
     bytes_ += bytes;
     if (is_half_full()) ask_at_ = std::max(ask_at_, now);
 }
@@ -79,11 +87,12 @@ void SendWindow::slide() {
 void SendWindow::release_oldest() {
     released_ = sent_.front().sequence;
     bytes_ -= sent_.front().bytes;
+    if (sent_.front().size == Size::large) large_bytes_ -= sent_.front().bytes;
     sent_.pop_front();
 }
 
 std::optional<Pace::State> SendWindow::state(Instant now) const {
-    if (!is_full() || members_.empty()) return std::nullopt;
+    if (!is_closed(now) || members_.empty()) return std::nullopt;
     const auto slowest = std::ranges::min_element(members_, {}, [](const auto& each) {
         return std::pair(each.second.is_left_behind, each.second.confirmed);
     });
@@ -91,7 +100,8 @@ std::optional<Pace::State> SendWindow::state(Instant now) const {
     // Little's law: the events in the window, divided by the time that one spends there.
     const Duration lag = std::max(now - sent_.front().at, kAskPauseMin);
     const auto rate = static_cast<std::uint32_t>(std::chrono::seconds(backlog) / lag);
-    return Pace::State{{slowest->first, backlog, rate}, std::max(rate, 1U), sent_.front().at};
+    const std::uint32_t least = large_bytes_ >= limits_.bytes ? 1 : kSmallRateMin;
+    return Pace::State{{slowest->first, backlog, rate}, std::max(rate, least), sent_.front().at};
 }
 
 std::size_t SendWindow::left_behind(Instant now) const {

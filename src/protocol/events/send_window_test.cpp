@@ -68,6 +68,35 @@ TEST_F(SendWindowTest, a_stall_of_the_publisher_is_no_silence_of_others) {
     EXPECT_TRUE(window.is_full());
 }
 
+TEST(HoldUp, names_a_member_only_while_a_long_wait_lasts) {
+    HoldUp hold_up;
+    Instant now{1h};
+    for (const Instant end = now + HoldUp::kLong; now < end; now += 1s) {
+        hold_up.note(now, kSlow);
+        EXPECT_EQ(hold_up.culprit(now), kNobody);
+    }
+    hold_up.note(now, kSlow);
+    EXPECT_EQ(hold_up.culprit(now + HoldUp::kPause), kSlow);
+    now += HoldUp::kPause + 1ms;
+    EXPECT_EQ(hold_up.culprit(now), kNobody);
+    hold_up.note(now, kSlow);
+    EXPECT_EQ(hold_up.culprit(now), kNobody);
+}
+
+TEST(RequestWindow, grows_to_what_the_line_holds_and_shrinks_with_queues_and_losses) {
+    const auto after = [](RequestWindow& window, Duration delay) {
+        for (std::size_t part = 0; part <= kRequestWindowMax; ++part) window.arrived(delay);
+        return window.size();
+    };
+    RequestWindow near;
+    EXPECT_EQ(after(near, 30us), kBufferedPartsMax);
+    RequestWindow far;
+    EXPECT_EQ(after(far, 80ms), kRequestWindowMax);
+    far.lost();
+    EXPECT_EQ(far.size(), kRequestWindowMax / 2);
+    EXPECT_EQ(after(far, 120ms), kRequestRangesMax);
+}
+
 TEST_F(SendWindowTest, one_member_above_the_limit_is_not_watched) {
     for (std::uint64_t id = 1; id <= kWindowMembersMax + 1; ++id) window.watch(MemberId{id});
     EXPECT_EQ(window.watched_count(), kWindowMembersMax);
@@ -112,10 +141,60 @@ TEST(LargeEvents, members_that_the_publisher_does_not_ask_lose_nothing) {
     expect_no_loss(40, 1, 50'000);
 }
 
-TEST(LargeEvents, small_ones_do_not_count) {
+TEST(LargeEvents, a_long_line_carries_many_parts_in_a_round_trip) {
     EventNetwork network(2, 1);
-    for (int i = 0; i < 3000; ++i) network.publish(1, "t", Bytes(kFragmentBytesMax));
-    EXPECT_LE(network.at(1).events->publish_at(network.now()), network.now());
+    network.faults.delay_min = network.faults.delay_max = 20ms;
+    network.run_for(10s);
+    for (int i = 0; i < 30; ++i) network.publish(1, "t", Bytes(64'000));
+    // At 32 parts each, it would take 63 round trips.
+    network.run_for(12 * 40ms);
+    EXPECT_EQ(network.at(2).told.events.size(), 30U);
+}
+
+TEST(SmallEvents, a_publisher_without_pauses_does_not_outrun_its_receivers) {
+    expect_no_loss(2, 1, 900);
+}
+
+TEST(SmallEvents, a_silent_far_or_stuck_member_delays_none_at_an_ordinary_rate) {
+    enum class Trouble : std::uint8_t { silent, far, stuck };
+    for (const Trouble trouble : {Trouble::silent, Trouble::far, Trouble::stuck}) {
+        EventNetwork network(2, 1);
+        network.run_for(10s);
+        if (trouble == Trouble::far) network.faults.delay_min = network.faults.delay_max = 200ms;
+        network.is_lost = [trouble](MemberId, const wire::Section& section) {
+            return trouble == Trouble::silent ||
+                   (trouble == Trouble::stuck &&
+                    std::holds_alternative<wire::EventFragment>(section));
+        };
+        const auto may_publish = [&] {
+            return network.at(1).events->publish_at(network.now()) <= network.now();
+        };
+        // Two windows at 8,000 a second, before any report can slow the publisher.
+        for (int i = 0; i < 3600; ++i) {
+            ASSERT_TRUE(may_publish()) << i;
+            network.publish(1, "t", Bytes(900));
+            network.run_for(125us);
+        }
+        for (int i = 0; i < 200; ++i) network.publish(1, "t", Bytes(900));
+        EXPECT_FALSE(may_publish());
+    }
+}
+
+TEST(OwnPast, a_restarted_member_publishes_when_it_has_its_events_or_has_waited) {
+    for (const bool has_link : {true, false}) {
+        EventNetwork network(2, 1);
+        network.publish(1, "t", Bytes(1));
+        network.run_for(10s);
+        network.faults.loss = has_link ? 0 : 1;
+        network.restart(MemberId{1}, Epoch{2});
+        Events& events = *network.at(1).events;
+        const Instant end = network.now() + network.config.causal_patience;
+        events.await_own_past(network.now());
+        while (events.publish_at(network.now()) > network.now()) network.run_for(1ms);
+        EXPECT_EQ(network.at(1).told.events.size(), has_link ? 1U : 0U);
+        EXPECT_EQ(network.now() < end, has_link);
+        EXPECT_LE(network.now(), end);
+    }
 }
 
 }  // namespace

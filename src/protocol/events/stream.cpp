@@ -93,8 +93,9 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
     }
     assembly.has[fragment.index] = true;
     ++assembly.has_count;
-    std::ranges::copy(fragment.payload.view(),
-                      assembly.bytes.begin() + fragment.index * kFragmentBytesMax);
+    // The std::ranges::copy of g++ 12 would copy byte by byte here.
+    std::copy_n(fragment.payload.view().data(), fragment.payload.size,
+                assembly.bytes.data() + fragment.index * kFragmentBytesMax);
     if (assembly.has_count < assembly.has.size()) return Verdict::partial;
 
     completed.pushed_by = assembly.pushed_by;

@@ -105,6 +105,8 @@ public:
     [[nodiscard]] std::uint64_t head() const { return std::max(next_, lost_to_ + 1); }
     /// Highest event that is known to exist.
     [[nodiscard]] std::uint64_t known() const { return known_; }
+    /// Whole events behind the first hole.
+    [[nodiscard]] std::size_t waiting_count() const { return waiting_.size(); }
     /// There is at least one hole.
     [[nodiscard]] bool is_behind() const { return head() <= known_; }
     /// Last sequence of the hole at the head. Only while behind.

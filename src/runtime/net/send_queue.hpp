@@ -22,19 +22,15 @@ struct Outgoing {
     bool is_bulk = false;
 };
 
-/// Datagrams that the kernel has not taken yet, in order, limited in number and in bytes. A full
-/// queue refuses the newest one: the protocol sends again anyway. It frees its memory as it
-/// empties.
+/// Datagrams that the kernel has not taken yet, in order. At most `kSendQueueDatagramsMax` with
+/// together `kSendQueueBytesMax`. A full queue refuses the newest one: the protocol sends again
+/// anyway.
 class SendQueue {
 public:
-    SendQueue() = default;
-    SendQueue(std::size_t datagrams_max, std::size_t bytes_max)
-        : datagrams_max_(datagrams_max), bytes_max_(bytes_max) {}
-
     /// False if the queue is full: the datagram is dropped.
     [[nodiscard]] bool push(Outgoing datagram) {
-        if (waiting_.size() >= datagrams_max_) return false;
-        if (datagram.bytes.size() > bytes_max_ - bytes_) return false;
+        if (waiting_.size() >= kSendQueueDatagramsMax) return false;
+        if (datagram.bytes.size() > kSendQueueBytesMax - bytes_) return false;
         bytes_ += datagram.bytes.size();
         waiting_.push_back(std::move(datagram));
         return true;
@@ -53,9 +49,7 @@ public:
 
 private:
     SlidingQueue<Outgoing> waiting_;
-    std::size_t bytes_ = 0;  ///< Of all waiting datagrams; never above `bytes_max_`.
-    std::size_t datagrams_max_ = kSendQueueDatagramsMax;
-    std::size_t bytes_max_ = kSendQueueBytesMax;
+    std::size_t bytes_ = 0;  ///< Of all waiting datagrams; never above kSendQueueBytesMax.
 };
 
 }  // namespace grapevine::runtime

@@ -155,9 +155,9 @@ void UdpReader::prepare(std::size_t count) {
 bool UdpReader::has_seen_run() const {
     std::size_t count = 1;
     for (std::size_t index = 1; index < received_.size() && count < kRunEvidenceCount; ++index) {
-        const bool continues = received_[index].bytes.size() > datagram_bytes_max_ / 2 &&
-                               received_[index].from == received_[index - 1].from;
-        count = continues ? count + 1 : 1;
+        if (received_[index].from != received_[index - 1].from) count = 0;
+        // The short last fragment of an event does not end the evidence.
+        if (received_[index].bytes.size() > datagram_bytes_max_ / 2) ++count;
     }
     return count == kRunEvidenceCount;
 }

@@ -205,13 +205,13 @@ TEST_F(UdpBulkLine, a_dead_neighbour_does_not_stop_bulk_for_others) {
 
 TEST_F(UdpBulkLine, a_full_bulk_queue_drops_the_newest_and_still_takes_probes) {
     ASSERT_TRUE(shell("tc qdisc add dev lo root tbf rate 8kbit burst 3k limit 1500k"));
-    for (const std::size_t size : {kDatagramBytesMax, std::size_t{2048}}) {
+    for (const std::size_t size : {kDatagramBytesMax, std::size_t{4096}}) {
         Loop loop;
         Station alice(loop, "127.0.0.1:0");
         UdpSocket& socket = alice.socket;
         while (socket.counters().send_overflow == 0)
             socket.queue({.to = socket.bound(), .bytes = Bytes(size), .is_bulk = true});
-        EXPECT_EQ(socket.waiting(), std::min(kBulkQueueDatagramsMax, kBulkQueueBytesMax / size));
+        EXPECT_EQ(socket.waiting(), std::min(kSendQueueDatagramsMax, kSendQueueBytesMax / size));
         const std::uint64_t sent = socket.counters().sent;
         socket.queue({socket.bound(), {1}});
         socket.flush();

@@ -354,7 +354,7 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
     UdpReader reader;
     UdpWriter writer;
     SendQueue waiting;
-    SendQueue bulk{kBulkQueueDatagramsMax, kBulkQueueBytesMax};
+    SendQueue bulk;
     SendQueue delayed;
     BulkPacer pacer;
     asio::steady_timer delay_timer;

@@ -326,6 +326,16 @@ export interface components {
             channel?: number;
             id: string;
         };
+        EventRun: {
+            sequence: number;
+            count: number;
+            channel?: number;
+        };
+        BatchReceipt: {
+            publisher: string;
+            epoch: number;
+            runs: components["schemas"]["EventRun"][];
+        };
         EventItem: {
             type: "event";
             cursor: string;
@@ -896,6 +906,7 @@ export interface components {
             subscription?: string;
             id?: string;
             heartbeat_ms?: number;
+            has_batches?: boolean;
             query?: components["schemas"]["QueryCall"];
         };
         PositionItem: {
@@ -903,6 +914,20 @@ export interface components {
             subscription: string;
             cursor: string;
             is_doubtful?: boolean;
+        };
+        BatchItem: {
+            type: "batch";
+            subscription: string;
+            cursor: string;
+            life: string;
+            offset: number;
+            publisher: string;
+            epoch: number;
+            channel?: number;
+            sequence: number;
+            published_at_ms: number;
+            seen_at_ms: number;
+            bytes: number;
         };
         InstancesItem: {
             type: "instances";
@@ -923,7 +948,7 @@ export interface components {
             subscription: string;
             problem: components["schemas"]["Problem"];
         };
-        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"];
+        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["BatchItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"];
         SubscriptionStart: {
             cursor: string;
             names_all_streams?: boolean;
@@ -1400,6 +1425,8 @@ export type MemberRecord = components['schemas']['MemberRecord'];
 export type RecordValue = components['schemas']['RecordValue'];
 export type EventBody = components['schemas']['EventBody'];
 export type PublishReceipt = components['schemas']['PublishReceipt'];
+export type EventRun = components['schemas']['EventRun'];
+export type BatchReceipt = components['schemas']['BatchReceipt'];
 export type EventItem = components['schemas']['EventItem'];
 export type GapItem = components['schemas']['GapItem'];
 export type MemberItem = components['schemas']['MemberItem'];
@@ -1466,6 +1493,7 @@ export type History = components['schemas']['History'];
 export type QueryCall = components['schemas']['QueryCall'];
 export type SessionNotice = components['schemas']['SessionNotice'];
 export type PositionItem = components['schemas']['PositionItem'];
+export type BatchItem = components['schemas']['BatchItem'];
 export type InstancesItem = components['schemas']['InstancesItem'];
 export type KeysItem = components['schemas']['KeysItem'];
 export type StaleItem = components['schemas']['StaleItem'];

@@ -1,0 +1,78 @@
+"""Many events in one request, between real daemons."""
+
+import struct
+import unittest
+
+from daemons import NO_DEATHS, until
+from harness import Follower, agents, all_see, cluster
+from renderers import PATIENCE, Renderer
+
+HANDLER = '[handler.h]\ncommand = ["sh", "-c", "cat >> inputs"]\nevents = ["job"]\n'
+
+
+def entry(topic, payload=b""):
+    return struct.pack(">BI", len(topic), len(payload)) + topic.encode() + payload
+
+
+class Batches(unittest.TestCase):
+    def pair(self, *more):
+        daemons = self.enterContext(agents(cluster(2, *NO_DEATHS, *more, profile="lan")))
+        all_see(daemons, PATIENCE)
+        return daemons.values()
+
+    def follow(self, daemon, query):
+        follower = Follower(daemon, query)
+        self.addCleanup(follower.close)
+        return follower
+
+    def test_a_batch_is_published_whole_or_not_at_all(self):
+        one, two = self.pair()
+        rights = {"scopes": ["publish"], "topics": ["t"]}
+        token = one.ask("POST", "/v1/tokens", rights).json["token"]
+        good = entry("t", b"x")
+        full = good + entry("t", bytes(128 * 1024 - 13))
+        for status, body in [(400, b""), (400, good + good[:-1]), (400, good + entry("a b")),
+                             (400, good + entry("")), (403, good + entry("u")), (422, good * 1025),
+                             (422, entry("t", b"xx") + full[7:]),
+                             (413, entry("t", bytes(2**20 + 1)))]:
+            answer = one.ask_overlay("POST", "/batches", body, token=token)
+            self.assertEqual(answer.status, status, answer.text)
+        follower = self.follow(two, "from=oldest")
+        runs = [one.ask_overlay("POST", "/batches", body, token=token).json["runs"]
+                for body in (good * 1024, full, entry("t", b"x" * 2**20))]
+        self.assertEqual(runs, [[{"sequence": first, "count": count}]
+                                for first, count in ((1, 1024), (1025, 2), (1027, 1))])
+        until(lambda: len(follower.events()) >= 1027, PATIENCE)
+        self.assertEqual([event["sequence"] for event in follower.events()], list(range(1, 1028)))
+
+    def test_the_receipt_names_the_events_of_each_channel(self):
+        one, _ = self.pair("--subscriber-topic", "m.>")
+        batch = entry("t") + entry("m.a") * 2 + entry("t")
+        runs = one.ask_overlay("POST", "/batches", batch).json["runs"]
+        self.assertEqual([(run["sequence"], run["count"], "channel" in run) for run in runs],
+                         [(1, 1, False), (1, 2, True), (2, 1, False)])
+
+    def test_lines_are_published_as_people_save_them(self):
+        one, two = self.pair()
+        follower = self.follow(two, "from=oldest")
+        self.assertEqual(one.run("publish", "--lines", "t", stdin="\ufeffa\r\n\nb")[0], 0)
+        code, _, error = one.run("publish", "--lines", "t", stdin="c\nd\n" + "x" * (2**20 + 1))
+        self.assertEqual(code, 1)
+        self.assertRegex(error, "line 3 is longer .* the first 2 lines are published")
+        until(lambda: "d" in follower.payloads(), PATIENCE)
+        self.assertEqual(follower.payloads(), ["a", "", "b", "c", "d"])
+
+    def test_a_flood_larger_than_the_log_loses_nothing_and_runs_no_other_handler(self):
+        one, two = self.pair()
+        render = Renderer(self, two, HANDLER).start()
+        render.wait(lambda: render.read("state/handler.h.json"))
+        lines = ("x" * 128 + "\n") * 200_000
+        self.assertEqual(one.run("publish", "--lines", "flood", stdin=lines)[0], 0)
+        one.publish("job", "last")
+        render.wait(render.inputs)
+        self.assertEqual([(run["reason"], [event["sequence"] for event in run["events"]])
+                          for run in render.inputs()], [("events", [200_001])])
+
+
+if __name__ == "__main__":
+    unittest.main()
