@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs what is in bench/: bench/run.sh [NAME...], all without a name. ./dev bench builds first.
 # bench/run.sh peers [ARGUMENTS] compares with other systems (bench/peers/README.md), and is no part
-# of all.
+# of all. The same holds for throughput (bench/throughput/README.md).
 # GRAPEVINE_BINARY is the daemon under test, GRAPEVINE_BENCH_DIR where micro benchmarks were built.
 set -euo pipefail
 cd "$(dirname "$0")/.."

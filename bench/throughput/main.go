@@ -1,0 +1,199 @@
+// Measures the highest rates of Grapevine beside NATS and etcd. README.md has the method.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+var (
+	rowPattern    = flag.String("rows", "", "only the rows that match this regular expression")
+	systemPattern = flag.String("systems", "", "the same for grapevine, nats, etcd and against")
+	isListing     = flag.Bool("list", false, "print the chosen rows, and measure nothing")
+	runCount      = flag.Int("runs", 3, "the runs of each row; the flood has one")
+	loadTime      = flag.Duration("time", 2*time.Second, "the length of the load in each run")
+	floodTime     = flag.Duration("flood", time.Minute, "the length of the flood")
+	against       = flag.String("against", "", "a second grapevine program, for the rows cost/")
+	agentFlags    = flag.String("agent", "", "further flags of 'grapevine agent'")
+	inside        = flag.String("inside", "", "(internal) the run that this process makes")
+	background    = context.Background()
+)
+
+// A row measures Grapevine and at most one peer. Its first figure is the one to compare.
+type row struct {
+	name    string
+	peer    string
+	measure func(system string) []figure
+}
+
+var rows = []row{
+	{"events/3/128", "nats", bulkEvents(3, 128)},
+	{"events/10/128", "nats", bulkEvents(10, 128)},
+	{"events/1/128", "nats", bulkEvents(1, 128)},
+	{"events/3/4k", "nats", bulkEvents(3, 4<<10)},
+	{"events/3/256k", "nats", bulkEvents(3, 256<<10)},
+	{"events/python", "nats", scriptEvents("python3", "publish.py")},
+	{"events/node", "nats", scriptEvents("node", "publish.mjs")},
+	{"flood", "", measureFlood},
+	{"burst", "", measureBurst},
+	{"many", "nats", measureManyPublishers},
+	{"cost/single", "against", eventCost(singlePublisher)},
+	{"cost/parallel", "against", eventCost(parallelPublisher)},
+	{"cost/websocket", "against", eventCost(socketPublisher)},
+	{"cost/idle", "against", measureIdle},
+	{"keys/put/1", "etcd", keyWrites(1)},
+	{"keys/put/64", "etcd", keyWrites(64)},
+	{"keys/get/1", "etcd", keyReads(1)},
+	{"keys/get/64", "etcd", keyReads(64)},
+}
+
+// systems returns those that the command line has chosen for this row.
+func (r row) systems() []string {
+	return slices.DeleteFunc([]string{"grapevine", r.peer}, func(system string) bool {
+		return system == "" || (system == "against" && *against == "") ||
+			!must(regexp.MatchString(*rowPattern, r.name)) ||
+			!must(regexp.MatchString(*systemPattern, system))
+	})
+}
+
+func main() {
+	log.SetFlags(0)
+	flag.Parse()
+	if *inside != "" {
+		check(json.NewEncoder(os.Stdout).Encode(runInside()))
+		return // The servers end with the namespace.
+	}
+	if flag.NArg() > 0 {
+		log.Fatalf("error: %q is no option: choose rows with -rows", flag.Arg(0))
+	}
+	if *runCount < 1 || *loadTime <= 0 || *floodTime <= 0 {
+		log.Fatal("error: -runs, -time and -flood must be above 0")
+	}
+	rows = slices.DeleteFunc(rows, func(r row) bool { return len(r.systems()) == 0 })
+	if len(rows) == 0 {
+		log.Fatal("error: no row matches -rows and -systems: -list alone prints all rows")
+	}
+	if *isListing {
+		for _, r := range rows {
+			fmt.Println(r.name, r.systems())
+		}
+		return
+	}
+	printVersions()
+	ctx, stop := signal.NotifyContext(background, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	var failed []string
+	for _, r := range rows {
+		if ctx.Err() == nil && !runRow(ctx, r) {
+			failed = append(failed, r.name)
+		}
+	}
+	if len(failed) > 0 {
+		log.Fatal("error: these rows failed: ", strings.Join(failed, ", "))
+	}
+}
+
+func programOf(system string) string {
+	programs := map[string]string{"grapevine": os.Getenv("GRAPEVINE_BINARY"), "against": *against,
+		"nats": "nats-server", "etcd": "etcd"}
+	return must(filepath.Abs(must(exec.LookPath(programs[system]))))
+}
+
+func printVersions() {
+	fmt.Printf("# %d cores, load %.2f, rmem_max %.0f\n", runtime.NumCPU(),
+		numberIn("/proc/loadavg", `(\S+)`), numberIn("/proc/sys/net/core/rmem_max", `(\d+)`))
+	var systems []string
+	for _, r := range rows {
+		systems = append(systems, r.systems()...)
+	}
+	slices.Sort(systems)
+	for _, system := range slices.Compact(systems) {
+		text := string(must(exec.Command(programOf(system), "--version").Output()))
+		fmt.Printf("# %s: %s\n", system, strings.Split(text, "\n")[0])
+	}
+}
+
+// runRow lets the systems take turns, so that a change of the machine's speed affects both.
+func runRow(ctx context.Context, r row) (hasPassed bool) {
+	results, count := map[string]runs{}, *runCount
+	if r.name == "flood" {
+		count = 1
+	}
+	for range count {
+		for _, system := range r.systems() {
+			figures, err := runApart(ctx, r.name, system)
+			if err != nil {
+				fmt.Printf("%-15s %-9s failed: %v\n", r.name, system, err)
+				return false
+			}
+			results[system] = append(results[system], figures)
+		}
+	}
+	printRow(r, results)
+	return !results["grapevine"].hasFault()
+}
+
+// runApart gives a run its own network, processes and folder. In a user namespace, servers cannot
+// exceed the kernel's limits of buffers, as under their systemd units.
+func runApart(ctx context.Context, name, system string) ([]figure, error) {
+	folder := must(os.MkdirTemp("", "throughput"))
+	defer os.RemoveAll(folder)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+*floodTime+*loadTime*idleTimeFactor)
+	defer cancel()
+	command := exec.CommandContext(ctx, "unshare", "--map-root-user", "--net", "--pid",
+		"--kill-child", "--mount-proc", must(os.Executable()), "-inside", name+" "+system)
+	command.Args = append(command.Args, os.Args[1:]...)
+	command.Dir, command.Env = folder, append(os.Environ(), serverVariable+"="+programOf(system))
+	return figuresOf(command)
+}
+
+func figuresOf(command *exec.Cmd) (figures []figure, err error) {
+	command.Stderr = os.Stderr
+	text, err := command.Output()
+	if err == nil {
+		err = json.Unmarshal(text, &figures)
+	}
+	return figures, err
+}
+
+func runInside() []figure {
+	name, system, _ := strings.Cut(*inside, " ")
+	if name == "probe" {
+		return probeServices()
+	}
+	check(exec.Command("ip", "link", "set", "lo", "up").Run())
+	return rows[slices.IndexFunc(rows, func(r row) bool { return r.name == name })].measure(system)
+}
+
+func await(what string, isDone func() bool) {
+	const timeout = time.Minute
+	for begun := time.Now(); !isDone(); time.Sleep(20 * time.Millisecond) {
+		if time.Since(begun) > timeout {
+			log.Fatalf("error: waited %v for %s", timeout, what)
+		}
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal("error: ", err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
