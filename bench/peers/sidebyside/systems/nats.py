@@ -6,7 +6,9 @@ What it tells its clients (`connect_urls`) stays incomplete after a burst, thoug
 
 import collections
 import re
+import subprocess
 
+from sidebyside import native
 from sidebyside.system import CHANGE_TAIL_BYTES, System
 
 CLIENT_PORT, ROUTE_PORT = 4222, 6222
@@ -19,14 +21,24 @@ CONNECT = b'CONNECT {"verbose":false,"pedantic":false,"protocol":1,"lang":"raw"}
 class Nats(System):
     name = "nats"
     about = "full mesh of routes, its defaults"
-    program = "nats-server"
-    package = "Debian package nats-server"
-    debian_package = "nats-server"
+    program = str(native.BUILT / "nats-server")
+    package = "golang 1.26 or newer; the source comes from the Go module proxy"
     changes_are_logs = True
+
+    def __init__(self, sandbox, count, options):
+        super().__init__(sandbox, count, options)
+        self._program = sandbox.copy_of(self.program)
+
+    @classmethod
+    def missing(cls):
+        """Builds the program, unless it is up to date."""
+        done = subprocess.run([native.SOURCES / "build_nats.sh"], capture_output=True, text=True,
+                              check=False)
+        return f"nats-server: {done.stderr.strip()} ({cls.package})" if done.returncode else None
 
     def arguments(self, index):
         address = self.sandbox.address(index)
-        return ["nats-server", "-a", address, "-p", CLIENT_PORT, "--cluster_name", "bench",
+        return [self._program, "-a", address, "-p", CLIENT_PORT, "--cluster_name", "bench",
                 "--cluster", f"nats://{address}:{ROUTE_PORT}",
                 "--routes", f"nats://{self.sandbox.address(0)}:{ROUTE_PORT}"]
 
@@ -54,7 +66,7 @@ class Nats(System):
             for match in ROUTE.finditer(data):
                 end = match.end()
                 other = int(match["last"]) - 1
-                # Two servers that connect to each other at once have two routes for a moment.
+                # Two servers have a pool of several routes.
                 routes[other] += 1 if match["what"] == b"created" else -1
                 report = self.saw_alive if routes[other] > 0 else self.saw_gone
                 report(index, other, now)
