@@ -1,6 +1,7 @@
 """A proxy between one driver and its daemon, which counts connections and makes faults."""
 
 import contextlib
+import re
 import select
 import socket
 import socketserver
@@ -12,6 +13,12 @@ _DOUBT = b'{"type": "urn:grapevine:problem:unknown-outcome", "status": 504, "det
 _UNKNOWN = b"HTTP/1.1 504 Unknown\r\nContent-Length: %d\r\n\r\n%s" % (len(_DOUBT), _DOUBT)
 
 
+def _is_whole(request: bytes) -> bool:
+    head, _, body = request.partition(b"\r\n\r\n")
+    length = re.search(rb"content-length: *(\d+)", head, re.I)
+    return length is not None and len(body) >= int(length[1])
+
+
 class Relay(socketserver.ThreadingTCPServer):
     daemon_threads = True
     allow_reuse_address = True
@@ -20,8 +27,8 @@ class Relay(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", own_port), _Connection)
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
-        self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0}
-        self.is_old = False  # Makes the routes `confirm` and `keys` unknown, as to an old daemon.
+        self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0, "batch_subscriptions": 0}
+        self.is_old = False  # Makes the routes `batches`, `confirm` and `keys` unknown.
         self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
         self.may_confirm.set()
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
@@ -59,7 +66,8 @@ class _Connection(socketserver.BaseRequestHandler):
             self.kind = "open_streams"
             relay.counts[self.kind] += 1
             relay.counts["streams"] += 1
-        if b"/events HTTP" in data:
+        relay.counts["batch_subscriptions"] += data.startswith(b"PUT") and b"batches=1" in data
+        if b"/events HTTP" in data or b"/batches HTTP" in data:
             relay.counts["too_early"] += time.monotonic() < relay.busy_until
             if relay.is_busy:
                 relay.is_busy, relay.busy_until = False, time.monotonic() + 0.9
@@ -74,11 +82,13 @@ class _Connection(socketserver.BaseRequestHandler):
                 data = data.replace(b"/confirm HTTP", b"/unknown HTTP")
         if relay.is_old and data.startswith(b"PUT"):
             data = data.replace(b"/keys/", b"/unknown/")
+        if relay.is_old:
+            data = data.replace(b"/batches HTTP", b"/unknown HTTP")
         daemon.sendall(data)
 
     def _intercept(self, data: bytes, answer: bytes) -> None:
-        while data and not data.endswith(b"}"):
-            data = self.request.recv(1 << 16)
+        while not _is_whole(data) and (more := self.request.recv(1 << 16)):
+            data += more
         self.request.sendall(answer)
 
     def _answer(self, data: bytes) -> bool:
