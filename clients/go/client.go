@@ -11,6 +11,7 @@ type Client struct {
 	http    *requester
 	session *session
 	lists   *listRegistry
+	senders *senders
 }
 
 // New fails only for wrong options: the daemon need not run yet.
@@ -23,12 +24,16 @@ func New(options Options) (*Client, error) {
 	}
 	s := &session{http: http, stop: stop}
 	saved := &savedLists{folder: findSavedFolder(), options: &http.Options}
-	return &Client{http, s, &listRegistry{session: s, saved: saved, byKey: map[string]*list{}}}, nil
+	lists := &listRegistry{session: s, saved: saved, byKey: map[string]*list{}}
+	return &Client{http, s, lists, &senders{}}, nil
 }
 
-// Close deregisters its instances, and ends its subscriptions, lookups and handlers. If a panic
-// runs it, the instances count as crashed.
-func (c *Client) Close() { c.session.close() }
+// Close flushes its publishers, deregisters its instances, and ends its subscriptions, lookups and
+// handlers. If a panic runs it, the instances count as crashed.
+func (c *Client) Close() {
+	c.senders.close()
+	c.session.close()
+}
 
 // Ready waits until the daemon has all registrations and subscriptions of this client.
 func (c *Client) Ready(ctx context.Context) error { return c.session.ready(ctx) }
@@ -46,19 +51,25 @@ func Request[T any](ctx context.Context, c *Client, method, path string, body an
 func (c *Client) Publish(
 	ctx context.Context, topic string, payload []byte, after ...string,
 ) (string, error) {
-	begunAt := time.Now()
+	var receipt struct{ ID string }
+	body := eventBody(topic, payload, after)
+	err := c.postEvents(ctx, call{path: "events", body: body, answer: &receipt})
+	return receipt.ID, err
+}
+
+func eventBody(topic string, payload []byte, after []string) object {
+	return object{"topic": topic, "payload_base64": toBase64(payload), "after": orEmpty(after)}
+}
+
+func (c *Client) postEvents(ctx context.Context, request call) error {
+	request.method, request.begunAt = "POST", time.Now()
 	if c.session.hasWaitingParts.Load() {
-		// An earlier subscription must get this event.
+		// An earlier subscription must get these events.
 		if err := c.Ready(ctx); err != nil {
-			return "", err
+			return err
 		}
 	}
-	body := object{"topic": topic, "payload_base64": toBase64(payload), "after": orEmpty(after)}
-	var receipt struct{ ID string }
-	err := c.http.do(ctx, call{
-		method: "POST", path: "events", body: body, answer: &receipt, begunAt: begunAt,
-	})
-	return receipt.ID, err
+	return c.http.do(ctx, request)
 }
 
 // Members lists all members, also the dead.

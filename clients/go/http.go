@@ -41,6 +41,7 @@ type call struct {
 	body, answer any
 	extraTime    time.Duration
 	begunAt      time.Time // The timeout counts from here. Zero: from now.
+	returnsBusy  bool      // The caller repeats it after 429.
 }
 
 func newRequester(life context.Context, options Options) (*requester, error) {
@@ -83,6 +84,8 @@ func (r *requester) do(ctx context.Context, c call) error {
 		case refused.Status == 401 && !hasNewToken:
 			hasNewToken = true
 			r.reset()
+		case refused.Status == 429 && c.returnsBusy:
+			return err
 		case refused.Status == 429 && refused.retryAfter > pause:
 			pause = refused.retryAfter
 		case refused.Status != 429 && refused.Status != 503:
@@ -130,7 +133,10 @@ func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
 		return nil, err
 	}
 	var content []byte
-	if c.body != nil {
+	contentType := "application/json"
+	if batch, isBatch := c.body.(entries); isBatch {
+		content, contentType = batch, "application/octet-stream"
+	} else if c.body != nil {
 		if content, err = json.Marshal(c.body); err != nil {
 			return nil, err
 		}
@@ -145,7 +151,7 @@ func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
 		return nil, err
 	}
 	request.Header.Set("Accept", "application/json")
-	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Content-Type", contentType)
 	if to.token != "" {
 		request.Header.Set("Authorization", "Bearer "+to.token)
 	}

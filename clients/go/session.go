@@ -238,6 +238,9 @@ func (s *session) put(p *part) error {
 	}
 	var answer struct{ Cursor string }
 	path := "sessions/" + current.id + "/" + p.route + "/" + p.name
+	if current.hasBatches && p.route == "subscriptions" {
+		path += "?batches=1"
+	}
 	err := s.http.once(s.http.life, call{method: "PUT", path: path, body: body, answer: &answer})
 	isSessionLost := refusal(err).Status == 404 && refusal(err).Field != "path"
 	switch status := refusal(err).Status; {

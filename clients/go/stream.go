@@ -16,12 +16,16 @@ const (
 	lineBytesMax = 64 << 20
 )
 
+var errStreamLost = errors.New("the connection to the daemon was lost")
+
 // stream is one connection of a session.
 type stream struct {
 	id         string
 	life       context.Context
 	cut        context.CancelFunc
 	body       io.Reader
+	input      *bufio.Reader
+	hasBatches bool
 	silence    *time.Timer
 	openedAt   time.Time
 	heardAfter atomic.Int64 // From openedAt to the last bytes, in nanoseconds.
@@ -55,29 +59,59 @@ func (s *session) follow() error {
 	}
 	defer body.Close()
 	opened := &stream{life: ctx, cut: cut, body: body, silence: silence, openedAt: time.Now()}
-	lines := bufio.NewScanner(opened)
-	lines.Buffer(make([]byte, 64<<10), lineBytesMax)
-	// A line without its end was cut, and will come again.
-	lines.Split(func(data []byte, _ bool) (int, []byte, error) {
-		return bufio.ScanLines(data, false)
-	})
-	for lines.Scan() {
-		if line := lines.Bytes(); bytes.HasPrefix(line, []byte("data: ")) {
-			if err := s.take(line[6:], opened); err != nil {
-				return err
-			}
+	opened.input = bufio.NewReaderSize(opened, 64<<10)
+	for {
+		line, err := opened.readLine()
+		if err == nil && bytes.HasPrefix(line, []byte("data: ")) {
+			err = s.take(line[6:], opened)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return errors.New("the connection to the daemon was lost")
+}
+
+// readLine returns bytes that are valid until the next read.
+func (s *stream) readLine() ([]byte, error) {
+	var begun []byte
+	line, err := s.input.ReadSlice('\n')
+	for err == bufio.ErrBufferFull && len(begun) < lineBytesMax {
+		begun = append(begun, line...)
+		line, err = s.input.ReadSlice('\n')
+	}
+	if err != nil {
+		return nil, errStreamLost // A line without its end was cut, and will come again.
+	}
+	if begun != nil {
+		line = append(begun, line...)
+	}
+	return line, nil
+}
+
+func (s *stream) readBatch(size int) (entries, error) {
+	if size <= 0 || size > lineBytesMax {
+		return nil, errMalformedBatch
+	}
+	batch := make(entries, size)
+	if _, err := io.ReadFull(s.input, batch); err != nil {
+		return nil, errStreamLost
+	}
+	if !batch.areWhole() {
+		return nil, errMalformedBatch
+	}
+	return batch, nil
 }
 
 func (s *session) take(line []byte, from *stream) error {
 	var item wireItem
 	err := json.Unmarshal(line, &item)
+	if err == nil && item.Type == "batch" {
+		item.unread, err = from.readBatch(item.Bytes)
+	}
 	switch found, ok := s.parts.Load(item.Subscription); {
 	case err != nil:
 	case item.Type == "session":
-		from.id, from.staleAfter = item.ID, silenceMax
+		from.id, from.staleAfter, from.hasBatches = item.ID, silenceMax, item.HasBatches
 		if item.HeartbeatMs > 0 {
 			from.staleAfter = 3 * time.Duration(item.HeartbeatMs) * time.Millisecond
 		}

@@ -22,7 +22,7 @@ type Subscription struct {
 	part
 	filter   Filter
 	items    chan Item
-	settled  chan struct{} // Receives while the position is that of the last delivered item.
+	asked    chan chan string // For the cursor, which only the delivering goroutine knows exactly.
 	ended    chan struct{}
 	unread   []unreadItem // The daemon limits it.
 	position map[string]string
@@ -31,6 +31,7 @@ type Subscription struct {
 type unreadItem struct {
 	kind, cursor string
 	item         Item
+	batch        *receivedBatch
 }
 
 // Subscribe follows what the filter names, until ctx ends.
@@ -38,7 +39,7 @@ func (c *Client) Subscribe(ctx context.Context, filter Filter) (*Subscription, e
 	s := &Subscription{
 		filter:   filter,
 		items:    make(chan Item),
-		settled:  make(chan struct{}),
+		asked:    make(chan chan string),
 		ended:    make(chan struct{}),
 		position: map[string]string{},
 	}
@@ -54,56 +55,104 @@ func (c *Client) Subscribe(ctx context.Context, filter Filter) (*Subscription, e
 func (s *Subscription) Items() <-chan Item { return s.items }
 
 // Cursor is the position after the last item that you have received. Store it to continue there.
-func (s *Subscription) Cursor() (cursor string) {
+func (s *Subscription) Cursor() string {
+	answer := make(chan string, 1)
 	select {
-	case s.settled <- struct{}{}:
+	case s.asked <- answer:
 	case <-s.ended:
+		s.sendCursor(answer)
 	}
-	s.read(func() { cursor = s.cursor() })
-	return cursor
+	return <-answer
 }
+
+func (s *Subscription) sendCursor(answer chan<- string) { s.read(func() { answer <- s.cursor() }) }
 
 func (s *Subscription) deliver() {
 	defer close(s.items)
 	defer close(s.ended)
 	var putting <-chan struct{}
 	for s.life.Err() == nil {
-		var next Item
+		var next unreadItem
 		var changed <-chan struct{}
 		isDue := false
 		s.read(func() {
-			if next = s.peek(); next == nil {
+			if next = s.peek(); len(s.unread) == 0 {
 				current := s.session.stream.Load()
 				changed, isDue = s.nextChange(), current != nil && current != s.attachedTo
 			}
 		})
+		if next.batch != nil {
+			s.deliverBatch(next.batch)
+			continue
+		}
 		if isDue && putting == nil {
 			// A refusal ends the subscription, and Err has it.
 			putting = s.session.enqueue(func() { _ = s.session.putIfDue(&s.part) })
 		}
 		out := s.items
-		if next == nil {
+		if next.item == nil {
 			out = nil
 		}
 		select {
-		case out <- next:
+		case out <- next.item:
 			s.read(s.pop)
 		case <-putting:
 			putting = nil
 		case <-changed:
-		case <-s.settled:
+		case answer := <-s.asked:
+			s.sendCursor(answer)
 		case <-s.life.Done():
 		}
 	}
 }
 
-func (s *Subscription) peek() Item {
-	for ; len(s.unread) > 0; s.pop() {
-		if item := s.unread[0].item; item != nil {
-			return item
+// deliverBatch takes no lock for an event, and computes a cursor only when one is needed.
+func (s *Subscription) deliverBatch(b *receivedBatch) {
+	for ended := s.life.Done(); len(b.unread) > 0; b.passed++ {
+		topic, payload, rest := b.unread.cut()
+		if len(topic) > 0 && !s.handOver(b.event(topic, payload), b, ended) {
+			break
+		}
+		b.unread = rest
+	}
+	s.read(func() {
+		s.unread[0].cursor = b.cursor()
+		s.pop()
+	})
+}
+
+func (s *Subscription) handOver(event Item, from *receivedBatch, ended <-chan struct{}) bool {
+	// A select with one case costs much less than the general one below.
+	select {
+	case <-ended:
+		return false
+	default:
+	}
+	select {
+	case s.items <- event:
+		return true
+	default:
+	}
+	for {
+		select {
+		case s.items <- event:
+			return true
+		case answer := <-s.asked:
+			s.read(func() { s.pass(from.cursor()) })
+			s.sendCursor(answer)
+		case <-ended:
+			return false
 		}
 	}
-	return nil
+}
+
+func (s *Subscription) peek() unreadItem {
+	for ; len(s.unread) > 0; s.pop() {
+		if first := s.unread[0]; first.item != nil || first.batch != nil {
+			return first
+		}
+	}
+	return unreadItem{}
 }
 
 func (s *Subscription) pop() {
@@ -163,9 +212,13 @@ func (s *Subscription) accepted(cursor string) {
 }
 
 func (s *Subscription) take(wire *wireItem, line []byte) error {
+	if wire.Type == "batch" {
+		s.unread = append(s.unread, unreadItem{batch: newReceivedBatch(wire)})
+		return nil
+	}
 	item, err := wire.read(line)
 	if err == nil {
-		s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item})
+		s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item, nil})
 	}
 	return err
 }

@@ -46,18 +46,24 @@ func readRecord(values []wireValue) map[string]*string {
 // even those that it does not need, because encoding/json is slow to skip unknown ones.
 type wireItem struct {
 	wirePayload
-	Type          string `json:"type"`
-	Subscription  string `json:"subscription"`
-	Cursor        string `json:"cursor"`
-	ID            string `json:"id"`
-	Topic         string `json:"topic"`
-	Publisher     string `json:"publisher"`
-	Epoch         uint32 `json:"epoch"`
-	Sequence      uint64 `json:"sequence"`
-	PublishedAtMs int64  `json:"published_at_ms"`
-	SeenAtMs      int64  `json:"seen_at_ms"`
-	Reason        string `json:"reason"`
-	HeartbeatMs   int64  `json:"heartbeat_ms"`
+	Type          string  `json:"type"`
+	Subscription  string  `json:"subscription"`
+	Cursor        string  `json:"cursor"`
+	ID            string  `json:"id"`
+	Topic         string  `json:"topic"`
+	Publisher     string  `json:"publisher"`
+	Epoch         uint32  `json:"epoch"`
+	Sequence      uint64  `json:"sequence"`
+	PublishedAtMs int64   `json:"published_at_ms"`
+	SeenAtMs      int64   `json:"seen_at_ms"`
+	Reason        string  `json:"reason"`
+	HeartbeatMs   int64   `json:"heartbeat_ms"`
+	HasBatches    bool    `json:"has_batches"`
+	Channel       uint32  `json:"channel"`
+	Life          string  `json:"life"`
+	Offset        uint64  `json:"offset"`
+	Bytes         int     `json:"bytes"`
+	unread        entries // Of a batch.
 }
 
 // read returns nil for what is not meant for applications.

@@ -148,7 +148,17 @@ func obey(l line) (answer any, err error) {
 		return lookupEach(l)
 	case "serve":
 		parts[l.Part], err = client.Serve(ctx, l.Name, echo)
+	case "publisher":
+		delete(parts, l.Part)
+		publishers[l.Part] = client.Publisher()
+	case "send", "send_numbers", "flush":
+		return onPublisher(publishers[l.Part], l)
+	case "publish_numbers":
+		return publishNumbers(l)
 	case "close":
+		if parts[l.Part] == nil {
+			return onPublisher(publishers[l.Part], l)
+		}
 		parts[l.Part].Close()
 	default:
 		if keys, ok := parts[l.Part].(*gv.FollowedKeys); ok {
@@ -163,10 +173,7 @@ func obey(l line) (answer any, err error) {
 }
 
 func request(l line) (any, error) {
-	var payload []byte
-	for _, letter := range strings.Repeat(l.Payload, l.Repeat) {
-		payload = append(payload, byte(letter))
-	}
+	payload := payloadOf(l)
 	switch l.Do {
 	case "request":
 		return gv.Request[any](ctx, client, l.Method, l.Path, l.Body)
