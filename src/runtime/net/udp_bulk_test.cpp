@@ -120,7 +120,7 @@ TEST(UdpBulk, runs_to_a_closed_port_do_not_swallow_those_to_others) {
         if (index % 5 == 0) alice.queue(bob, 5);
     }
     EXPECT_TRUE(alice.deliver(loop, bob));
-    EXPECT_GT(alice.socket.counters().unreachable, 0U);
+    EXPECT_TRUE(run_until(loop, [&] { return alice.socket.counters().unreachable > 0; }));
 }
 
 /// Runs in a network namespace of its own, and on one core, where loopback keeps the order.
