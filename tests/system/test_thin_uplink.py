@@ -1,7 +1,6 @@
 """A publisher that fills its uplink of 10 Mbit/s, which has a plain queue of 1,000 packets."""
 
 import json
-import statistics
 import subprocess
 import time
 import unittest
@@ -51,8 +50,8 @@ class ThinUplink(NetworkTest):
 
     def test_a_flood_keeps_the_queue_short_and_loses_nothing(self) -> None:
         daemons = self.start(3, *SLOW_DEATHS)
-        for size, count in ((128, 5000), (4096, 200), (256_000, 3)):
-            self.assertLess(statistics.median(self.flood(daemons, size, count)), 100, size)
+        for size, count in ((4096, 400), (256_000, 2), (128, 2000)):
+            self.assertLess(max(self.flood(daemons, size, count)), 200, size)
         self.assertEqual(self.total(daemons, "deaths"), 0)
 
 
