@@ -112,6 +112,30 @@ async def call(lookup: Any, outcomes: list[str], **options: Any) -> dict[str, ob
     return {"result": result, "attempts": len(tried), "instances": len(set(tried))}
 
 
+def numbers(first: int, last: int, size: int) -> list[str]:
+    return [str(number).zfill(size) for number in range(first, last + 1)]
+
+
+def describe_error(error: Exception) -> str:
+    match error:
+        case grapevine.Refused(status=status, field=field):
+            return f"error: refused {status} {field}".strip()
+        case grapevine.Unavailable(was_sent=was_sent):
+            return "error: unknown outcome" if was_sent else "error: unavailable"
+        case grapevine.Closed():
+            return "error: closed"
+    print(error, file=sys.stderr)
+    return "error: invalid"
+
+
+async def flush(publisher: Any) -> list[str]:
+    try:
+        await done(publisher.flush())
+    except grapevine.PublishError as error:
+        return [f"{each.first}-{each.last} {describe_error(each.error)}" for each in error.failures]
+    return []
+
+
 class Driver:
     client: Any = None
     group: grapevine.testing.Group
@@ -144,6 +168,10 @@ class Driver:
                 await self.end(**given)
             case "spawn":
                 return subprocess.Popen(given["command"], close_fds=False).pid
+            case "publish_numbers":
+                topic = given.pop("topic")
+                calls = [done(self.client.publish(topic, each)) for each in numbers(**given)]
+                return len(set(await asyncio.gather(*calls)))
             case "members":
                 return [f"{each.name} {each.status}" for each in await done(self.client.members())]
             case "lookup_each":
@@ -184,11 +212,19 @@ class Driver:
     async def on_part(self, do: str, name: str, given: dict[str, Any]) -> Any:
         part: Any = self.parts.get(name)
         match do:
-            case "subscribe" | "register" | "lookup" | "serve" | "follow":
+            case "subscribe" | "register" | "lookup" | "serve" | "follow" | "publisher":
                 if do == "serve":
                     given["answer"] = echo_later if IS_ASYNC else echo
                 topics = given.pop("topics", [])
                 self.parts[name] = await done(getattr(self.client, do)(*topics, **given))
+            case "send":
+                await done(part.publish(**given))
+            case "send_numbers":
+                topic = given.pop("topic")
+                for payload in numbers(**given):
+                    await done(part.publish(topic, payload))
+            case "flush":
+                return await flush(part)
             case "next":
                 return describe(await next_item(part))
             case "text":
@@ -235,15 +271,8 @@ async def main() -> None:
             answer = await driver.obey(**json.loads(line))
         except EOFError:
             return
-        except grapevine.Refused as refused:
-            answer = f"error: refused {refused.status} {refused.field}".strip()
-        except grapevine.Unavailable as failure:
-            answer = "error: unknown outcome" if failure.was_sent else "error: unavailable"
-        except grapevine.Closed:
-            answer = "error: closed"
-        except ValueError as wrong:
-            print(wrong, file=sys.stderr)
-            answer = "error: invalid"
+        except (grapevine.Error, ValueError) as error:
+            answer = describe_error(error)
         print(json.dumps(answer), flush=True)
 
 

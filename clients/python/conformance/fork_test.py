@@ -172,6 +172,20 @@ class ForkTest(unittest.TestCase):
             self.other.publish("news", "later")
             read("unread", "later")
 
+    def test_only_the_parent_sends_what_a_publisher_has_buffered(self) -> None:
+        publisher, subscription = self.client.publisher(), self.other.subscribe("buffered")
+
+        def send(text: str) -> None:
+            publisher.publish("buffered", text)
+            publisher.flush()
+
+        with contextlib.ExitStack() as stack:
+            with publisher._changed.lock:  # Its thread cannot take the event before the fork.
+                publisher.publish("buffered", "a")
+                stack.enter_context(self.child(lambda: send("c")))
+            send("b")
+        self.assertEqual([getattr(next(subscription), "text") for _ in "abc"], list("abc"))
+
     def test_a_child_cannot_change_the_instance_of_its_parent(self) -> None:
         registration = self.client.register("web", 1)
         subscription = self.client.subscribe("marker")

@@ -73,7 +73,7 @@ task_lint() {
 
 # The suite runs on the wheel, the examples on what pip installs from a git URL.
 task_install() {
-    cp conformance/{adapter_driver,driver,fork_test,library_test}.py examples/chat.py "$OUT"
+    cp conformance/{adapter_driver,driver,*_test}.py examples/chat.py "$OUT"
     cd "$OUTSIDE" || exit
     mkdir clients
     cp -r "$LIBRARY" clients/python
@@ -84,7 +84,7 @@ task_install() {
     tool pip wheel "${offline[@]}" ./clients/python
     tool pip install "${offline[@]}" --target "$OUT/wheel" ./*.whl
     tool pip install "${offline[@]}" --target "$OUT" "git+file://$PWD#subdirectory=clients/python"
-    mv "$OUT"/{adapter_driver,driver,fork_test,library_test}.py "$OUT/wheel"
+    mv "$OUT"/{adapter_driver,driver,*_test}.py "$OUT/wheel"
     readme_block python 6 >"$OUT/hello.py"
     readme_block python 7 >"$OUT/hello_asyncio.py"
     mkdir "$OUT/gunicorn_app"

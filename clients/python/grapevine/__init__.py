@@ -4,6 +4,7 @@ from ._client import Client
 from ._errors import Closed, Error, NoAnswer, NoInstance, NotSent, Refused, Unavailable
 from ._keys import FollowedKeys
 from ._lookup import Lookup
+from ._publisher import Publisher, PublishError, PublishFailure
 from ._queries import Handler
 from ._registration import Registration
 from ._subscription import Subscription
@@ -51,6 +52,9 @@ __all__ = [
     "NoAnswer",
     "NoInstance",
     "NotSent",
+    "PublishError",
+    "PublishFailure",
+    "Publisher",
     "Query",
     "QueryResult",
     "Reader",

@@ -11,6 +11,7 @@ from ._errors import Refused
 from ._http import Http, escape
 from ._keys import FollowedKeys
 from ._lookup import Lookup
+from ._publisher import Publisher, close_publishers, event_body, publish_one
 from ._queries import Handler
 from ._registration import Registration
 from ._session import Session
@@ -31,7 +32,7 @@ from ._values import (
     read_record,
     to_base64,
 )
-from ._waiting import Deadline
+from ._waiting import Deadline, task_call
 
 
 class Client:
@@ -59,14 +60,14 @@ class Client:
         self._session = Session(self._http)
 
     def close(self, *, timeout: float | None = None) -> None:
-        """Deregisters its instances, and ends its subscriptions, lookups and handlers."""
-        self._session.begin_close(timeout=timeout)()
+        """Flushes its publishers, deregisters its instances, and ends all else that it has made."""
+        self._close(None, timeout)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        self._session.begin_close(failure_of(error))()
+        self._close(error, None)
 
     def ready(self) -> None:
         """Waits until the daemon has all registrations and subscriptions of this client."""
@@ -78,11 +79,12 @@ class Client:
 
     def publish(self, topic: str, payload: str | bytes = b"", after: Sequence[str] = ()) -> str:
         """Returns the id of the event. Waits while a member cannot keep up."""
-        deadline = self._http.deadline()
-        if self._session.has_waiting_parts:
-            self._session.wait_until_ready(deadline)  # An earlier subscription must get the event.
-        body = {"topic": topic, "payload_base64": to_base64(payload), "after": _texts(after)}
-        return str(self._http.request("POST", "events", body, deadline)["id"])
+        body = event_body(topic, payload, _texts(after))
+        return publish_one(self._session, body, self._http.deadline())
+
+    def publisher(self) -> Publisher:
+        """For many events: it buffers them, and sends them in batches."""
+        return Publisher(self._session)
 
     def subscribe(
         self,
@@ -233,6 +235,15 @@ class Client:
         """Answers the queries of this name."""
         self._session.add(handler := Handler(self._session, name, answer))
         return handler
+
+    def _close(self, error: BaseException | None, timeout: float | None) -> None:
+        deadline = Deadline.of_call(math.inf if timeout is None else timeout)
+        try:
+            close_publishers(self._session, deadline)
+        finally:
+            if timeout and not task_call.get(None):  # A task's timeout counts from its call anyway.
+                timeout = deadline.left()
+            self._session.begin_close(failure_of(error), timeout)()
 
     def _change(self, key: str, body: Json) -> Entry:
         return read_entry(self.request("PUT", f"state/{escape(key)}", body))

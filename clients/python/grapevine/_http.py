@@ -9,15 +9,17 @@ import ssl
 import threading
 import time
 import urllib.parse
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
 
+from ._batch import Batch
 from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable, UnknownOutcome
 from ._fork import check_for_fork, private_socket
 from ._port_owner import check_port_owner
 from ._waiting import Deadline, Signal
 
+_T = TypeVar("_T")
 _IDLE_CONNECTIONS_MAX = 8
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
 _ANSWER_SECONDS = 0.1  # A repetition with less time would only make its outcome unknown.
@@ -121,6 +123,8 @@ class _Connection:
         self, method: str, path: str, body: bytes | None, deadline: Deadline
     ) -> http.client.HTTPResponse:
         headers = {"Accept": "application/json", "Content-Type": "application/json"}
+        if isinstance(body, Batch):
+            headers["Content-Type"] = "application/octet-stream"
         if self.endpoint.token:
             headers["Authorization"] = f"Bearer {self.endpoint.token}"
         self._used_at = time.monotonic()
@@ -175,19 +179,29 @@ class Http:
     def request(
         self, method: str, path: str, body: object = None, deadline: Deadline | None = None
     ) -> Any:
-        """Repeats the request until the deadline, while that cannot repeat its effect."""
-        deadline = deadline or self.deadline()
-        has_new_token = False
-        for pause in pauses():
+        until = deadline or self.deadline()
+        return self.repeat(method, lambda: self.request_once(method, path, body, until), until)
+
+    def repeat(
+        self,
+        method: str,
+        attempt: Callable[[], _T],
+        deadline: Deadline,
+        statuses: tuple[int, ...] = (429, 503),
+    ) -> _T:
+        """Repeats a request until the deadline, while that cannot repeat its effect."""
+        has_new_token, next_pauses = False, pauses()
+        while True:
+            pause = next(next_pauses)
             self.check_open()
             try:
-                return self.request_once(method, path, body, deadline)
+                return attempt()
             except Refused as refused:
                 pause = max(pause, refused.retry_after)
                 if refused.status == 401 and not has_new_token:
                     has_new_token = True
                     self.reset()
-                elif refused.status not in (429, 503) or _is_too_late(pause, deadline):
+                elif refused.status not in statuses or _is_too_late(pause, deadline):
                     raise
             except UnknownOutcome:
                 raise
@@ -199,7 +213,7 @@ class Http:
 
     def request_once(self, method: str, path: str, body: object, deadline: Deadline) -> Any:
         path = self._absolute(path, deadline)
-        content = None if body is None else json.dumps(body).encode()
+        content = body if body is None or isinstance(body, Batch) else json.dumps(body).encode()
         connection = self._take(deadline)
         try:
             with deadline.interrupting(lambda: cut(connection.socket)):

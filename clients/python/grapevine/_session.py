@@ -19,6 +19,7 @@ import weakref
 from collections.abc import Callable, Hashable, Iterator
 from typing import Self
 
+from ._batch import read_events
 from ._endings import failure_of, failure_of_process
 from ._errors import Closed, Error, Refused, Unavailable, log
 from ._fork import check_for_fork, parents_instances, watch_forks
@@ -139,6 +140,7 @@ class Session:
         self.changed = Signal(self.lock)
         self.id = ""  # Empty while there is no stream.
         self.fresh_until = 0.0
+        self._has_batches = False
         self._first_attempt_at = math.inf
         self.being_put: Part | None = None
         self.failure: Exception | None = None  # Why there is no stream.
@@ -388,7 +390,13 @@ class Session:
             if not line.startswith(b"data: "):
                 continue
             item = json.loads(line[6:])
+            if item["type"] == "batch":
+                size = item["bytes"]
+                if not 0 < size <= _LINE_BYTES_MAX or len(batch := response.read(size)) < size:
+                    break
+                item["events"], item["last"] = read_events(item, batch)
             if item["type"] == "session":
+                self._has_batches = item.get("has_batches", False)
                 fresh_seconds = 3 * item.get("heartbeat_ms", 15_000) / 1000
                 self._restore(item["id"])
                 writer.start()
@@ -438,6 +446,8 @@ class Session:
                 return
             part._attached_to, part._is_outdated, self.being_put = self.id, False, part
             path = f"sessions/{self.id}/{part._route}/{part._name}"
+            if self._has_batches and part._route == "subscriptions":
+                path += "?batches=1"
         try:
             part._accepted(self.http.request_once("PUT", path, body, deadline))
         except Refused as refused:

@@ -3,9 +3,10 @@
 import collections
 from typing import Self
 
+from ._batch import cursor_after
 from ._errors import Closed
 from ._session import Part, Session
-from ._values import Item, Json, read_item
+from ._values import Event, Item, Json, read_item
 from ._waiting import Deadline, Signal
 
 
@@ -17,13 +18,18 @@ class Subscription(Part):
 
     def __init__(self, session: Session, wanted: Json) -> None:
         super().__init__(session, wanted)
-        self._unread: collections.deque[Json] = collections.deque()  # The daemon limits it.
+        # The daemon limits it. An item "batch" is followed by its events.
+        self._unread: collections.deque[Json | Event] = collections.deque()
+        self._batch: Json | None = None  # Its events change the position only when that is needed.
+        self._sequence = 0  # Of the last event that the application has got from it.
         self._position: dict[str, str] = {}
 
     @property
     def cursor(self) -> str:
         """The position after the last item that you have got. Store it to continue there."""
         with self._session.lock:
+            if self._batch:
+                self._apply(cursor_after(self._batch, self._sequence))
             return ",".join(self._position.values()) or str(self._wanted.get("cursor", ""))
 
     def get(self, timeout: float | None = None) -> Item:
@@ -55,6 +61,9 @@ class Subscription(Part):
         with self._session.lock:
             while self._has_unread() and not self._error:
                 data = self._unread.popleft()
+                if isinstance(data, Event):
+                    self._sequence = data.sequence
+                    return data
                 self._pass(data)
                 if item := read_item(data):
                     return item
@@ -63,11 +72,19 @@ class Subscription(Part):
         return None
 
     def _pass(self, data: Json) -> None:
+        if self._batch:
+            self._apply(cursor_after(self._batch, self._batch["last"]))
+            self._batch = None
+        if data["type"] == "batch":
+            self._batch, self._sequence = data, data["last"]  # For a batch without a match.
         if data["type"] in ("position", "paused"):
             self._position.clear()
         if data["type"] == "paused":
             self._is_outdated = True
-        for entry in data["cursor"].split(","):
+        self._apply(data.get("cursor", ""))
+
+    def _apply(self, cursor: str) -> None:
+        for entry in filter(None, cursor.split(",")):
             self._position[entry.partition(":")[0]] = entry
 
     def _body(self) -> Json | None:
@@ -82,3 +99,5 @@ class Subscription(Part):
 
     def _take(self, item: Json) -> None:
         self._unread.append(item)
+        if item["type"] == "batch":
+            self._unread.extend(item.pop("events"))

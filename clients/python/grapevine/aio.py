@@ -5,68 +5,33 @@ repeated, but may have had its effect.
 """
 
 import asyncio
-import concurrent.futures
 import contextlib
-import contextvars
 import functools
 import os
-import time
-import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
-from . import _client, _keys, _lookup, _queries, _registration, _session, _subscription
+from . import _client, _keys, _lookup, _publisher, _queries, _registration, _session, _subscription
+from ._batch import entry_of
 from ._errors import Closed, NoAnswer, NotSent
-from ._fork import check_for_fork
+from ._publish_calls import PublishCalls
+from ._tasks import run_on_thread, wait_for
 from ._values import DrainResult, Entry, Health, Instance, Item, KeyChange, Query
-from ._waiting import Cancellation, Deadline, task_call
+from ._waiting import Deadline
 
-__all__ = ["Client", "FollowedKeys", "Handler", "Lookup", "Registration", "Subscription"]
+__all__ = [
+    "Client",
+    "FollowedKeys",
+    "Handler",
+    "Lookup",
+    "Publisher",
+    "Registration",
+    "Subscription",
+]
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 _Inner = TypeVar("_Inner", bound=_session.Part)
-_THREADS_MAX = 32  # Of one client. Further requests wait, within their timeout.
-
-# A daemon that hangs must not fill the loop's executor, which also resolves names. The key is the
-# lock of a session, because a fork replaces that, and leaves an executor without its threads.
-_executors: weakref.WeakKeyDictionary[object, concurrent.futures.Executor]
-_executors = weakref.WeakKeyDictionary()
-
-
-async def _on_thread(
-    session: _session.Session | None,
-    work: Callable[[], _T],
-    discard: Callable[[_T], object] = lambda _: None,
-) -> _T:
-    """Without `session` it gets a new thread, so that a stop does not wait behind requests."""
-    executor: concurrent.futures.Executor | None = None
-    if session:
-        check_for_fork()
-        executor = _executors.get(session.lock)
-    executor = executor or concurrent.futures.ThreadPoolExecutor(_THREADS_MAX, "grapevine")
-    if session:
-        _executors[session.lock] = executor
-    context, cancellation = contextvars.copy_context(), Cancellation()
-    context.run(task_call.set, (time.monotonic(), cancellation))
-    result: concurrent.futures.Future[_T] = concurrent.futures.Future()
-    result.set_running_or_notify_cancel()  # A deletion must begin even if it is cancelled at once.
-
-    def run() -> None:
-        try:
-            result.set_result(context.run(work))
-        except BaseException as error:
-            result.set_exception(error)
-
-    queued = executor.submit(run)
-    try:
-        return await asyncio.wrap_future(result)
-    except asyncio.CancelledError:
-        cancellation.set()
-        if session:
-            queued.cancel()
-        result.add_done_callback(lambda done: done.exception() or discard(done.result()))
-        raise
 
 
 async def _wait(
@@ -74,21 +39,7 @@ async def _wait(
     is_done: Callable[[], object],
     deadline: Deadline | None = None,
 ) -> None:
-    signal, changed = inner._signal(), asyncio.Event()
-    wake = functools.partial(asyncio.get_running_loop().call_soon_threadsafe, changed.set)
-    try:
-        while True:
-            with signal.lock:
-                if (inner._check_open() and is_done()) or (deadline and not deadline.left()):
-                    return
-                changed.clear()
-                signal.wakers.add(wake)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(deadline.left() if deadline else None):
-                    await changed.wait()
-    finally:
-        with signal.lock:
-            signal.wakers.discard(wake)
+    await wait_for(inner._signal(), lambda: inner._check_open() and is_done(), deadline)
 
 
 class _Part(Generic[_Inner]):
@@ -96,13 +47,13 @@ class _Part(Generic[_Inner]):
         self._inner = inner
 
     async def close(self) -> None:
-        await _on_thread(None, self._inner.close)
+        await run_on_thread(None, self._inner.close)
 
     async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, _type: object, error: BaseException | None, _trace: object) -> None:
-        await _on_thread(None, lambda: self._inner.__exit__(None, error, None))
+        await run_on_thread(None, lambda: self._inner.__exit__(None, error, None))
 
 
 class Subscription(_Part[_subscription.Subscription]):
@@ -117,24 +68,62 @@ class Subscription(_Part[_subscription.Subscription]):
 
     async def __anext__(self) -> Item:
         inner = self._inner
-        with contextlib.suppress(Closed):
+        try:
             while (item := inner._poll()) is None:
                 await _wait(inner, inner._has_unread)
-            return item
-        raise StopAsyncIteration
+        except Closed:
+            raise StopAsyncIteration from None
+        return item
+
+
+class Publisher:
+    """See `grapevine.Publisher`. A cancelled `publish` sends nothing."""
+
+    def __init__(self, inner: _publisher.Publisher) -> None:
+        self._inner = inner
+        self._turn = asyncio.Lock()  # Keeps the order of the calls that wait for room.
+        self._waiting_count = 0
+
+    async def publish(self, topic: str, payload: str | bytes = b"") -> None:
+        inner, entry = self._inner, entry_of(topic, payload)
+        if self._waiting_count or not inner._offer(entry):
+            self._waiting_count += 1
+            try:
+                async with self._turn:
+                    await wait_for(inner._signal(), lambda: inner._offer(entry))
+            finally:
+                self._waiting_count -= 1
+
+    async def flush(self) -> None:
+        inner = self._inner
+        async with self._turn:
+            signal, count = inner._signal(), inner._accepted
+        await wait_for(signal, lambda: inner._settled >= count)
+        inner._raise_failures()
+
+    async def close(self) -> None:
+        async with self._turn:
+            self._inner._end()
+        await self.flush()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
 
 
 class Registration(_Part[_registration.Registration]):
     """See `grapevine.Registration`."""
 
     async def report(self, status: Health, output: str = "") -> None:
-        await _on_thread(self._inner._session, lambda: self._inner.report(status, output))
+        await run_on_thread(self._inner._session, lambda: self._inner.report(status, output))
 
     async def wait_for_drain(self) -> None:
         await _wait(self._inner, lambda: self._inner._is_asked_to_end)
 
     async def drain(self, seconds: float | None = None, *, timeout: float = 30) -> DrainResult:
-        return await _on_thread(None, lambda: self._inner.drain(seconds, timeout=timeout))
+        return await run_on_thread(None, lambda: self._inner.drain(seconds, timeout=timeout))
 
 
 class Lookup:
@@ -221,7 +210,9 @@ class Handler(_Part[_queries.Handler]):
 
 async def _open(client: "Client", make: Callable[[], _Inner]) -> _Inner:
     session = client._inner._session
-    return await _on_thread(session, make, session.end)  # After a cancellation nobody else could.
+    return await run_on_thread(
+        session, make, session.end
+    )  # After a cancellation nobody else could.
 
 
 # These two give the methods below the parameters and documentation of the blocking client.
@@ -231,7 +222,9 @@ def _request(
     method: Callable[Concatenate[_client.Client, _P], _T]
 ) -> Callable[Concatenate["Client", _P], Coroutine[Any, Any, _T]]:
     async def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
-        return await _on_thread(self._inner._session, lambda: method(self._inner, *args, **kwargs))
+        return await run_on_thread(
+            self._inner._session, lambda: method(self._inner, *args, **kwargs)
+        )
 
     functools.update_wrapper(call, method)
     return call
@@ -270,10 +263,10 @@ class Client:
             ca=ca,
             timeout=timeout,
         )
+        self._calls = PublishCalls(self._inner._session)
 
     ready = _request(_client.Client.ready)
     request = _request(_client.Client.request)
-    publish = _request(_client.Client.publish)
     members = _request(_client.Client.members)
     record = _request(_client.Client.record)
     set_record = _request(_client.Client.set_record)
@@ -290,8 +283,18 @@ class Client:
     register = _part(_client.Client.register, Registration)
 
     async def close(self, *, timeout: float | None = None) -> None:
-        """Deregisters its instances, and ends its subscriptions, lookups and handlers."""
-        await _on_thread(None, lambda: self._inner.close(timeout=timeout))
+        """Flushes its publishers, deregisters its instances, and ends all else that it has made."""
+        await run_on_thread(None, lambda: self._close(None, timeout))
+
+    async def publish(
+        self, topic: str, payload: str | bytes = b"", after: Sequence[str] = ()
+    ) -> str:
+        """Returns the id of the event. Events are published in the order in which calls begin."""
+        return await self._calls.publish(topic, payload, _client._texts(after))
+
+    def publisher(self) -> Publisher:
+        """For many events: it buffers them, and sends them in batches."""
+        return Publisher(self._inner.publisher())
 
     async def lookup(self, name: str, tags: Sequence[str] = ()) -> Lookup:
         """Keeps a copy of the available instances with all these tags. Equal lookups share it."""
@@ -317,4 +320,10 @@ class Client:
         return self
 
     async def __aexit__(self, _type: object, error: BaseException | None, _trace: object) -> None:
-        await _on_thread(None, lambda: self._inner.__exit__(None, error, None))
+        await run_on_thread(None, lambda: self._close(error, None))
+
+    def _close(self, error: BaseException | None, timeout: float | None) -> None:
+        self._calls.wait_while_answered(
+            Deadline.of_call(self._inner._http.timeout if timeout is None else timeout)
+        )
+        self._inner._close(error, timeout)
