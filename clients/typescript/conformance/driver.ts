@@ -40,6 +40,9 @@ const subscription = (l: Line) => parts.get(l.part) as gv.Subscription;
 const registration = (l: Line) => parts.get(l.part) as gv.Registration;
 const lookup = (l: Line) => parts.get(l.part) as gv.Lookup;
 const followed = (l: Line) => parts.get(l.part) as gv.FollowedKeys;
+const publisher = (l: Line) => parts.get(l.part) as gv.Publisher;
+const numbers = (l: Line) =>
+  Array.from({ length: l.last - l.first + 1 }, (_, at) => `${l.first + at}`.padStart(l.size, "0"));
 const payload = (l: Line) => Buffer.from(l.payload.repeat(l.repeat ?? 1), "latin1");
 const letters = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
 const instance = (one?: gv.Instance) => (one ? `${one.id}@${one.host}:${one.port}` : "none");
@@ -135,6 +138,21 @@ const commands: Record<string, (l: Line) => unknown> = {
   end: (l) => new Promise(() => setTimeout(end, 0, l.how)),
   request: (l) => client.request(l.method, l.path, l.body),
   publish: (l) => client.publish(l.topic, payload(l), l.after),
+  publish_numbers: async (l) =>
+    new Set(await Promise.all(numbers(l).map((each) => client.publish(l.topic, each)))).size,
+  publisher: (l) => keep(l, client.publisher()),
+  send: (l) => publisher(l).publish(l.topic, payload(l)),
+  async send_numbers(l) {
+    for (const each of numbers(l)) await publisher(l).publish(l.topic, each);
+  },
+  flush: (l) =>
+    publisher(l)
+      .flush()
+      .then(
+        () => [],
+        ({ failures }: gv.PublishError) =>
+          failures.map(({ first, last, error }) => `${first}-${last} ${textOf(error)}`),
+      ),
   members: async () => (await client.members()).map((each) => `${each.name} ${each.status}`),
   record: (l) => client.record(l.member),
   set_record: (l) => client.setRecord(l.key, l.value),

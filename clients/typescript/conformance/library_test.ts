@@ -198,6 +198,7 @@ function expectNoCycle(file: string, above: string[] = []): void {
 
 expectNoCycle(createRequire(import.meta.url).resolve("grapevine-client"));
 await import("./releases_test.js");
+await import("./publishing_test.js");
 await import("./fetch_test.js");
 await import("./saved_lists_test.js");
 await aStoppedDaemonBlocksNoCall();

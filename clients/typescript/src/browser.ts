@@ -15,7 +15,7 @@ export function browserPlatform(options: Options): Platform {
       return { url, token, overlay: options.overlay };
     },
     async send({ url }, path, request) {
-      const response = await fetch(url + path, request);
+      const response = await fetch(url + path, request as RequestInit);
       const header = (name: string) => response.headers.get(name) ?? "";
       return { status: response.status, header, body: piecesOf(response) };
     },
@@ -23,8 +23,8 @@ export function browserPlatform(options: Options): Platform {
   };
 }
 
-async function* piecesOf(response: Response): AsyncIterable<string> {
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+async function* piecesOf(response: Response): AsyncIterable<Uint8Array> {
+  const reader = response.body?.getReader();
   while (reader) {
     const { done, value } = await reader.read();
     if (done) return;

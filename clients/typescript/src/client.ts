@@ -3,6 +3,8 @@ import { Refused } from "./errors.js";
 import { Http } from "./http.js";
 import { FollowedKeys } from "./keys.js";
 import { Lookup } from "./lookup.js";
+import { PublishCalls } from "./publish_calls.js";
+import { Publisher, type Senders } from "./publisher.js";
 import { Handler } from "./queries.js";
 import { Registration } from "./services.js";
 import { Session } from "./session.js";
@@ -20,7 +22,7 @@ import type {
   QueryResult,
   Service,
 } from "./values.js";
-import type { Limits } from "./waiting.js";
+import { abortable, type Limits } from "./waiting.js";
 import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 
@@ -30,6 +32,8 @@ const escape = encodeURIComponent;
 export class Client extends Closable {
   readonly #http: Http;
   readonly #session: Session;
+  readonly #calls: PublishCalls;
+  readonly #senders: Senders = { isClosed: false, running: new Set() };
   /** @internal */
   readonly _lists: SharedLists;
 
@@ -38,14 +42,20 @@ export class Client extends Closable {
     const warn = (error: Error) => console.warn(`grapevine: ${error.message}`);
     this.#http = new Http(options);
     this.#session = new Session(this.#http, options.onError ?? warn);
+    this.#calls = new PublishCalls(this.#session);
     this._lists = new SharedLists(this.#session);
   }
 
-  /** Deregisters its instances, and ends its subscriptions, lookups and handlers. */
+  /** Flushes its publishers, deregisters its instances, and ends all else that it has made. */
   close(options: Abortable): Promise<void>;
   close(): Promise<void>;
   close(options?: Abortable): Promise<void> {
-    return this.#session.close(signalOfClose(options));
+    const signal = signalOfClose(options);
+    this.#senders.isClosed = true;
+    if (!this.#senders.running.size && !this.#calls.isSending) return this.#session.close(signal);
+    const sent = Promise.all([...this.#senders.running, this.#calls.waitWhileAnswered()]);
+    const closed = sent.then(() => this.#session.close());
+    return abortable(closed, signal);
   }
 
   /** Waits until the daemon has all registrations and subscriptions of this client. */
@@ -63,18 +73,19 @@ export class Client extends Closable {
     return this.#http.request(method, path, body, this.#http.limits(options?.signal));
   }
 
-  /** Returns the id of the event. Waits while a member cannot keep up. */
-  async publish(
+  /** Returns the id of the event. Calls keep their order, and wait while a member cannot keep up. */
+  publish(
     topic: string,
     payload: Data = "",
     after: string[] = [],
     options?: Abortable,
   ): Promise<string> {
-    const limits = this.#http.limits(options?.signal);
-    // An earlier subscription must get this event.
-    if (this.#session.hasWaitingParts) await this.#session.ready(limits);
-    const body = { topic, payload_base64: toBase64(payload), after };
-    return (await this.#http.request<{ id: string }>("POST", "events", body, limits)).id;
+    return this.#calls.publish(topic, payload, after, options?.signal);
+  }
+
+  /** For many events: it buffers them, and sends them in batches. */
+  publisher(): Publisher {
+    return new Publisher(this.#session, this.#senders);
   }
 
   /** Follows a pattern of topics, or all that a filter names. */

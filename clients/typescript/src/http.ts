@@ -1,4 +1,5 @@
 // Requests to the daemon, and the rules for repeating them.
+import { OutgoingBatch } from "./batch.js";
 import { browserPlatform } from "./browser.js";
 import { Closed, Refused, toError, Unavailable, UnknownOutcome } from "./errors.js";
 import {
@@ -10,6 +11,7 @@ import {
 } from "./platform.js";
 import type { Options } from "./values.js";
 import { abortable, type Limits, msUntil, pauseMs, runAt, sleep } from "./waiting.js";
+import { decoder, joinBytes } from "./wire.js";
 
 /** `extraMs` is the time that the daemon may take on purpose. */
 type RequestLimits = Limits & { extraMs?: number };
@@ -43,18 +45,27 @@ export class Http {
     return { deadline: performance.now() + this.timeoutMs, signal };
   }
 
-  /** Repeats the request until the deadline, while that cannot repeat its effect. */
-  async request<T>(
+  request<T>(
     method: string,
     path: string,
     body?: unknown,
     limits: RequestLimits = this.limits(),
   ): Promise<T> {
+    return this.repeat(method, () => this.requestOnce<T>(method, path, body, limits), limits);
+  }
+
+  /** Repeats a request until the deadline, while that cannot repeat its effect. */
+  async repeat<T>(
+    method: string,
+    attempt: () => Promise<T>,
+    limits: Limits,
+    statuses = [429, 503],
+  ): Promise<T> {
     let previous: Error | undefined;
     let hasNewToken = false;
     for (let failures = 0; ; failures++) {
       try {
-        return await this.requestOnce<T>(method, path, body, limits);
+        return await attempt();
       } catch (error) {
         limits.signal?.throwIfAborted();
         if (error instanceof UnknownOutcome) throw error;
@@ -67,7 +78,7 @@ export class Http {
         } else if (error instanceof Refused && error.status === 401 && !hasNewToken) {
           hasNewToken = true;
           this.reset();
-        } else if (error instanceof Refused && [429, 503].includes(error.status)) {
+        } else if (error instanceof Refused && statuses.includes(error.status)) {
           pause = Math.max(pause, error.retryAfterMs);
         } else {
           throw error;
@@ -99,7 +110,12 @@ export class Http {
     }
   }
 
-  async open(method: string, path: string, json: unknown, signal: AbortSignal): Promise<Incoming> {
+  async open(
+    method: string,
+    path: string,
+    content: unknown,
+    signal: AbortSignal,
+  ): Promise<Incoming> {
     if (this.isClosed) throw new Closed("the client is closed");
     const isRelative = !path.startsWith("/");
     const [platform, to] = await abortable(this.#find(isRelative, signal), signal).catch(
@@ -110,8 +126,10 @@ export class Http {
     );
     if (isRelative) path = this.#belowOverlay(path);
     const headers = headersWith(to.token);
-    if (json !== undefined) headers["content-type"] = "application/json";
-    const request = { method, headers, body: JSON.stringify(json), signal };
+    const isBatch = content instanceof OutgoingBatch;
+    const body = isBatch ? content.bytes : JSON.stringify(content);
+    if (body) headers["content-type"] = isBatch ? "application/octet-stream" : "application/json";
+    const request = { method, headers, body, signal };
     const response = await platform.send(to, path, request).catch(noAnswer);
     const { status } = response;
     if (status < 300) return response;
@@ -188,8 +206,9 @@ export function noAnswer(error: unknown): never {
 
 async function contentOf(response: Incoming): Promise<unknown> {
   try {
-    let text = "";
-    for await (const piece of response.body) text += piece;
+    const pieces: Uint8Array[] = [];
+    for await (const piece of response.body) pieces.push(piece);
+    const text = decoder.decode(joinBytes(pieces));
     return response.header("content-type").includes("json") ? JSON.parse(text) : text || undefined;
   } catch (error) {
     noAnswer(error);

@@ -1,5 +1,7 @@
 export { Client } from "./client.js";
 export { Closed, NoAnswer, NoInstance, NotSent, Refused, Unavailable } from "./errors.js";
+export { PublishError, type PublishFailure } from "./publish_error.js";
+export type { Publisher } from "./publisher.js";
 export type { Handler } from "./queries.js";
 export type { FollowedKeys } from "./keys.js";
 export type { Lookup } from "./lookup.js";

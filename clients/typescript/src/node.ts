@@ -140,7 +140,7 @@ function send(
     });
     sent.on("response", (response) => {
       const header = (name: string) => String(response.headers[name] ?? "");
-      resolve({ status: response.statusCode ?? 0, header, body: response.setEncoding("utf8") });
+      resolve({ status: response.statusCode ?? 0, header, body: response });
     });
   });
 }

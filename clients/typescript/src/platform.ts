@@ -5,7 +5,7 @@ export type Endpoint = { url: string; token?: string; owner?: number; overlay?: 
 export type Outgoing = {
   method: string;
   headers: Record<string, string>;
-  body?: string;
+  body?: string | Uint8Array;
   signal: AbortSignal;
 };
 
@@ -14,7 +14,7 @@ export type Deletion = { to: Endpoint; path: string; headers: Record<string, str
 export interface Incoming {
   status: number;
   header(name: string): string;
-  body: AsyncIterable<string>;
+  body: AsyncIterable<Uint8Array>;
 }
 
 /** Keeps the lists of one configuration for other clients. All functions can throw. */

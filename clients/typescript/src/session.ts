@@ -2,6 +2,7 @@
 import { Closable, signalOfClose } from "./closable.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
 import { type Http, noAnswer } from "./http.js";
+import { ItemReader } from "./item_reader.js";
 import type { Abortable } from "./values.js";
 import {
   abortable,
@@ -16,7 +17,6 @@ import type { WireItem } from "./wire.js";
 
 const HEARTBEAT_MS = 15_000; // Of a daemon that does not state its own.
 const SILENCE_MS_MAX = 3 * HEARTBEAT_MS;
-const LINE_LENGTH_MAX = 64 << 20;
 const FIRST_ATTEMPT_MS = 2000; // A daemon that hangs must not hold up the start of an application.
 
 /** What a session carries. */
@@ -92,6 +92,7 @@ export class Session {
   #abort?: AbortController;
   #failure?: Error;
   #isReady = false;
+  #hasBatches = false;
   #startedAt?: number;
   #heardAt = 0;
   #heartbeatMs = HEARTBEAT_MS;
@@ -141,6 +142,11 @@ export class Session {
     if (this.http.isClosed) throw new Closed("the client is closed");
     if (!isInTime || !this.#isReady) throw new Unavailable(`not connected: ${this.trouble}`);
     if (lastChange === this.#lastChange) this.hasWaitingParts = false;
+  }
+
+  /** An earlier subscription must get the events that follow. */
+  async waitForSubscriptions(limits: Limits): Promise<void> {
+    if (this.hasWaitingParts) await this.ready(limits);
   }
 
   /** Why a wait for the daemon has failed. */
@@ -227,7 +233,8 @@ export class Session {
     if (!body) return;
     part.attachedTo = this.id;
     try {
-      const path = `${part.route}/${part.name}`;
+      const query = this.#hasBatches && part.route === "subscriptions" ? "?batches=1" : "";
+      const path = `${part.route}/${part.name}${query}`;
       const answer = await this.#request<{ cursor: string }>("PUT", path, body);
       part.accepted?.(answer);
     } catch (error) {
@@ -302,21 +309,16 @@ export class Session {
     }
   }
 
-  async #read(pieces: AsyncIterable<string>, heard: () => void): Promise<never> {
-    let begun = ""; // If the stream ends within this line, the line will come again.
+  async #read(pieces: AsyncIterable<Uint8Array>, heard: () => void): Promise<never> {
+    const reader = new ItemReader();
     for await (const piece of pieces) {
       heard();
       const wasSilent = this.isSilent;
       this.#heardAt = performance.now();
       if (wasSilent) for (const part of this.#parts.values()) part.silenceEnded?.();
-      const lines = piece.split("\n");
-      lines[0] = begun + lines[0];
-      begun = lines.pop() ?? "";
-      if (begun.length > LINE_LENGTH_MAX) break;
-      for (const line of lines) {
-        if (!line.startsWith("data: ")) continue;
-        const item = JSON.parse(line.slice(6)) as WireItem;
+      for (const item of reader.read(piece)) {
         if (item.type === "session") {
+          this.#hasBatches = item.has_batches ?? false;
           this.#heartbeatMs = item.heartbeat_ms ?? HEARTBEAT_MS;
           await this.#inOrder(() => this.#restore(item.id));
         }

@@ -1,3 +1,4 @@
+import { ReceivedBatch } from "./batch.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Filter, Item } from "./values.js";
 import { abortable } from "./waiting.js";
@@ -7,6 +8,7 @@ import { readItem, type WireItem } from "./wire.js";
 export class Subscription extends Part implements AsyncIterableIterator<Item> {
   readonly #unread: WireItem[] = []; // The daemon limits it.
   readonly #position = new Map<string, string>();
+  #batch?: ReceivedBatch; // Its events change the position only when that is needed.
 
   constructor(session: Session, filter: Filter) {
     const { topics, members, records, keys, services } = filter;
@@ -26,6 +28,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
 
   /** The position after the last item that you have got. Store it to continue there. */
   get cursor(): string {
+    if (this.#batch) this.#pass(this.#batch.cursor);
     return [...this.#position.values()].join(",");
   }
 
@@ -33,18 +36,25 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
   async next({ signal }: Abortable = {}): Promise<IteratorResult<Item, undefined>> {
     for (;;) {
       signal?.throwIfAborted();
+      if (this.#batch && !this.error) {
+        const value = this.#batch.next();
+        if (value) return { done: false, value };
+        this.#pass(this.#batch.cursor);
+        this.#batch = undefined;
+      }
       const item = this.error ? undefined : this.#unread.shift();
       if (item) {
         if (item.type === "position" || item.type === "paused") this.#position.clear();
         if (item.type === "paused") this.attachedTo = "";
         if (item.cursor) this.#pass(item.cursor);
         item.cursor = undefined; // It is only a part of the cursor: nobody should store it.
+        if (item.type === "batch") this.#batch = new ReceivedBatch(item);
         const value = readItem(item);
         if (value) return { done: false, value };
         continue;
       }
       if (this.attachedTo !== this.session.id) await this.session.attach(this, signal);
-      if (!(await this.until(() => this.#unread.length, undefined, signal)))
+      if (!(await this.until(() => this.#hasUnread(), undefined, signal)))
         return { done: true, value: undefined };
     }
   }
@@ -69,7 +79,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
 
   /** @internal */
   override body(): object | undefined {
-    return this.#unread.length ? undefined : { ...this.wanted, cursor: this.cursor || undefined };
+    return this.#hasUnread() ? undefined : { ...this.wanted, cursor: this.cursor || undefined };
   }
 
   /** @internal */
@@ -80,6 +90,10 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
   /** @internal */
   take(item: WireItem): void {
     this.#unread.push(item);
+  }
+
+  #hasUnread(): boolean {
+    return this.#unread.length > 0 || !!this.#batch?.hasUnread;
   }
 
   #pass(cursor: string): void {

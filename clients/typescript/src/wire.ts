@@ -15,6 +15,13 @@ export type WireValue = { key: string; value?: string | null; value_base64?: str
 export type WireEntry = Omit<Entry, "value"> & WireValue;
 export type WireInstance = Omit<Instance, "endpoint" | "url">;
 export type WireQuery = WirePayload & { id: string; name: string; from: { name: string } };
+export type WireBatch = Record<"subscription" | "life" | "publisher", string> &
+  Record<"offset" | "epoch" | "sequence" | "published_at_ms" | "seen_at_ms" | "bytes", number> & {
+    type: "batch";
+    channel?: number;
+    /** From the bytes after its line. */
+    entries: [topic: string, payload: Uint8Array][];
+  };
 export type WireItem = { subscription?: string; cursor?: string } & (
   | Extract<Item, { type: "gap" | "missed" | "member" }>
   | { type: "service"; kind: "changed" | "removed"; instance: WireInstance }
@@ -22,7 +29,8 @@ export type WireItem = { subscription?: string; cursor?: string } & (
   | { type: "record"; member: string; changes: WireValue[] }
   | { type: "state"; key: string; entry: WireEntry | null }
   | { type: "state_reload" | "ended"; reason: string }
-  | { type: "session"; id: string; heartbeat_ms?: number }
+  | { type: "session"; id: string; heartbeat_ms?: number; has_batches?: boolean }
+  | WireBatch
   | { type: "instances"; is_whole: boolean; changed: WireInstance[]; removed: string[] }
   | { type: "keys"; is_whole: boolean; changed: WireEntry[]; removed: string[] }
   | { type: "stale"; problem: { status: number; detail: string; cure?: string; field?: string } }
@@ -31,6 +39,18 @@ export type WireItem = { subscription?: string; cursor?: string } & (
 );
 
 export const encoder = new TextEncoder();
+export const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function joinBytes(pieces: Uint8Array[]): Uint8Array {
+  if (pieces.length === 1) return pieces[0]!;
+  const whole = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    whole.set(piece, at);
+    at += piece.length;
+  }
+  return whole;
+}
 
 export function toBase64(data: Data): string {
   const bytes = typeof data === "string" ? encoder.encode(data) : data;
@@ -40,6 +60,10 @@ export function toBase64(data: Data): string {
     letters += String.fromCharCode(...bytes.subarray(at, at + 8192));
   }
   return btoa(letters);
+}
+
+export function eventBody(topic: string, payload: Data, after: string[] = []): object {
+  return { topic, payload_base64: toBase64(payload), after };
 }
 
 export function readPayload({ payload: text = "", payload_base64 }: WirePayload): Payload {
