@@ -73,7 +73,7 @@ class PublishingTest(unittest.TestCase):
                 events = await client.subscribe()
                 calls = [client.publish("t", str(number)) for number in range(1030)]
                 *ids, error = await asyncio.gather(
-                    *calls, client.publish("a*"), return_exceptions=True
+                    *calls, client.publish("a b"), return_exceptions=True
                 )
                 self.assertIsInstance(error, grapevine.Refused)
                 for number, expected in enumerate(ids):

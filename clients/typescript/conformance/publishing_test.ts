@@ -58,7 +58,7 @@ async function aFullBufferMakesPublishWait(client: Client): Promise<void> {
 async function eachOfManyCallsGetsItsOwnReceiptOrError(client: Client): Promise<void> {
   await using events = await client.subscribe();
   const calls = Array.from({ length: 1030 }, (_, number) => client.publish("t", `${number}`));
-  await assert.rejects(client.publish("a*"), Refused);
+  await assert.rejects(client.publish("a b"), Refused);
   for (const [number, id] of calls.entries()) {
     const event = (await events.next()).value as Event;
     assert.deepEqual([event.text, event.id], [`${number}`, await id]);
