@@ -1,6 +1,7 @@
 """Requests to the daemon, and the rules for repeating them."""
 
 import contextlib
+import functools
 import http.client
 import json
 import select
@@ -180,7 +181,8 @@ class Http:
         self, method: str, path: str, body: object = None, deadline: Deadline | None = None
     ) -> Any:
         until = deadline or self.deadline()
-        return self.repeat(method, lambda: self.request_once(method, path, body, until), until)
+        attempt = functools.partial(self.request_once, method, path, body, until)
+        return self.repeat(method, attempt, until)
 
     def repeat(
         self,
