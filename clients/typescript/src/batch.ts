@@ -16,7 +16,7 @@ export type Receipt = {
   runs: { sequence: number; count: number; channel?: number }[];
 };
 
-/** The result is valid until the next call. A new array for each text would cost more than all else. */
+/** The result is valid until the next call. A new array for each text would be slow. */
 export function borrowBytes(data: Data): Uint8Array {
   if (typeof data !== "string") return data;
   if (3 * data.length > scratch.length) return encoder.encode(data);

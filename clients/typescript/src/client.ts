@@ -73,7 +73,7 @@ export class Client extends Closable {
     return this.#http.request(method, path, body, this.#http.limits(options?.signal));
   }
 
-  /** Returns the id of the event. Calls keep their order, and wait while a member cannot keep up. */
+  /** Returns the id of the event. Calls keep their order, and wait for a slow member. */
   publish(
     topic: string,
     payload: Data = "",

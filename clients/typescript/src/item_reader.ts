@@ -4,7 +4,7 @@ import { decoder, joinBytes, type WireBatch, type WireItem } from "./wire.js";
 const LINE_BYTES_MAX = 64 << 20; // Also of a batch. At the limit, the stream ends.
 const LINE_FEED = 10;
 
-/** Finds the items in the bytes of a session. An item that is cut will come again in the next one. */
+/** Finds the items in the bytes of a session. An item that is cut comes again in the next one. */
 export class ItemReader {
   #begun: Uint8Array[] = [];
   #begunBytes = 0;

@@ -50,7 +50,7 @@ export class Publisher extends Closable {
     super();
   }
 
-  /** Copies the event, and resolves when the buffer has room. Only awaiting it bounds the memory. */
+  /** Copies the event, and resolves when the buffer has room. Await it to bound the memory. */
   publish(topic: string, payload: Data = ""): Promise<void> {
     if (topic !== this.#topic.text) this.#topic = { text: topic, bytes: encoder.encode(topic) };
     const name = this.#topic.bytes;
@@ -101,7 +101,7 @@ export class Publisher extends Closable {
   }
 
   async #sendAll(): Promise<void> {
-    // Between two turns Node reads its sockets, and so learns of idle ones that the daemon has closed.
+    // Between two turns Node reads its sockets, and drops idle ones that the daemon has closed.
     await nextTurn().then(nextTurn);
     for (let batch; (batch = this.#buffer.shift()); ) {
       this.#bufferBytes -= batch.size;
