@@ -10,6 +10,7 @@ import grapevine.FollowedKeys;
 import grapevine.GrapevineException.Closed;
 import grapevine.GrapevineException.NoAnswer;
 import grapevine.GrapevineException.NoInstance;
+import grapevine.GrapevineException.NotPublished;
 import grapevine.GrapevineException.NotSent;
 import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
@@ -19,7 +20,7 @@ import grapevine.Item;
 import grapevine.Json;
 import grapevine.Lookup;
 import grapevine.Options;
-import grapevine.Part;
+import grapevine.Publisher;
 import grapevine.Query;
 import grapevine.Registration;
 import grapevine.Service;
@@ -37,12 +38,15 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Obeys the lines of the conformance suite. */
 public final class Driver {
   private static final Duration LONG = Duration.ofHours(1);
-  private final Map<String, Part> parts = new HashMap<>();
+  private final Map<String, AutoCloseable> parts = new HashMap<>();
   private Client client;
   private Group group;
   private Json line;
@@ -72,6 +76,20 @@ public final class Driver {
   private Object answer() throws Exception {
     try {
       return obey();
+    } catch (NotPublished failed) {
+      return failed.failures().stream()
+          .map(it -> it.first() + "-" + it.last() + " " + errorOf(it.cause()))
+          .toList();
+    } catch (RuntimeException error) {
+      return errorOf(error);
+    }
+  }
+
+  private static String errorOf(RuntimeException error) {
+    try {
+      throw error;
+    } catch (CompletionException wrapped) {
+      return errorOf((RuntimeException) wrapped.getCause());
     } catch (Refused refused) {
       return ("error: refused " + refused.status + " " + refused.field).strip();
     } catch (Unavailable failure) {
@@ -109,6 +127,15 @@ public final class Driver {
       case "lookup" -> parts.put(name, client.lookup(line.text("name"), texts("tags")));
       case "follow" -> parts.put(name, client.follow(line.text("prefix")));
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
+      case "publisher" -> parts.put(name, client.publisher());
+      case "send" -> ((Publisher) parts.get(name)).publish(line.text("topic"), payload());
+      case "send_numbers" ->
+          numbers()
+              .forEach(each -> ((Publisher) parts.get(name)).publish(line.text("topic"), each));
+      case "flush" -> {
+        ((Publisher) parts.get(name)).flush();
+        return List.of();
+      }
       case "close" -> parts.get(name).close();
       case "report" -> ((Registration) parts.get(name)).report(health(), line.text("output"));
       case "failed" -> {
@@ -127,12 +154,15 @@ public final class Driver {
 
   private Object request() {
     String key = line.text("key");
-    byte[] payload =
-        line.text("payload").repeat(Math.max(1, number("repeat"))).getBytes(ISO_8859_1);
+    byte[] payload = payload();
     return switch (line.text("do")) {
       case "request" ->
           client.request(line.text("method"), line.text("path"), line.get("body").value());
       case "publish" -> client.publish(line.text("topic"), payload, texts("after"));
+      case "publish_numbers" -> {
+        var ids = numbers().map(each -> client.publishAsync(line.text("topic"), each)).toList();
+        yield ids.stream().map(CompletableFuture::join).distinct().count();
+      }
       case "members" -> distinct(client.members().stream().map(m -> m.name() + " " + m.status()));
       case "record" -> client.record(line.text("member"));
       case "get" -> describe(client.get(key));
@@ -157,7 +187,7 @@ public final class Driver {
     };
   }
 
-  private Object onPart(Part part) {
+  private Object onPart(AutoCloseable part) {
     return switch (line.text("do")) {
       case "next" -> describe(((Subscription) part).stream().findFirst());
       case "tally" -> tally((Subscription) part, number("first"), number("last"), number("size"));
@@ -359,6 +389,16 @@ public final class Driver {
     if (more.timeoutMs != null) check.timeout(Duration.ofMillis(more.timeoutMs));
     if (more.removeAfterMs != null) check.removeAfter(Duration.ofMillis(more.removeAfterMs));
     return check;
+  }
+
+  private byte[] payload() {
+    return line.text("payload").repeat(Math.max(1, number("repeat"))).getBytes(ISO_8859_1);
+  }
+
+  private Stream<byte[]> numbers() {
+    return IntStream.rangeClosed(number("first"), number("last"))
+        .mapToObj(Integer::toString)
+        .map(each -> "0".repeat(number("size") - each.length()).concat(each).getBytes(UTF_8));
   }
 
   private Health health() {

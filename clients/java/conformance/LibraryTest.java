@@ -41,6 +41,7 @@ public final class LibraryTest {
       tlsChecksTheHostName(state);
       jsonKeepsItsTypesAndRefusesWhatIsWrong();
       SavedListsTest.run(state);
+      PublishingTest.run(state);
       AdapterTest.run(group.client(0), false);
       AdapterTest.run(group.client(0), true);
     }
@@ -68,6 +69,8 @@ public final class LibraryTest {
     client.register(new Service("web"));
     client.lookup("web");
     client.publish("t", "x");
+    client.publishAsync("t", new byte[0]).join();
+    client.publisher().publish("t", "x");
     events.next(LONG).orElseThrow();
     client.close();
     expectNoThreadsBut(before);

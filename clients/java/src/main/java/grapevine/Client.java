@@ -12,12 +12,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** One overlay of the daemon of this host, which need not run yet. Threads can share it. */
 public final class Client implements AutoCloseable {
   private final Http http;
   private final Session session;
+  private final EventRoutes events;
+  private final Publishers publishers;
+  private final PublishQueue publishQueue;
   private final Duration timeout;
   final Lookups lookups;
 
@@ -28,6 +32,9 @@ public final class Client implements AutoCloseable {
   public Client(Options options) {
     http = new Http(options);
     session = new Session(http);
+    events = new EventRoutes(session);
+    publishers = new Publishers(events);
+    publishQueue = new PublishQueue(events);
     lookups = new Lookups(session);
     timeout = options.timeout;
   }
@@ -35,6 +42,9 @@ public final class Client implements AutoCloseable {
   private Client(Client shared, Duration timeout) {
     http = shared.http;
     session = shared.session;
+    events = shared.events;
+    publishers = shared.publishers;
+    publishQueue = shared.publishQueue;
     lookups = shared.lookups;
     this.timeout = timeout;
   }
@@ -51,10 +61,12 @@ public final class Client implements AutoCloseable {
     return timeout;
   }
 
-  /** Deregisters its instances, and ends its subscriptions, lookups, handlers and threads. */
+  /** Flushes its publishers, deregisters its instances, and ends all else that it has opened. */
   @Override
   public void close() {
+    publishers.close();
     session.close(limit());
+    publishQueue.release();
   }
 
   /** Waits until the daemon has all registrations and subscriptions of this client. */
@@ -72,15 +84,24 @@ public final class Client implements AutoCloseable {
 
   /** Returns the id of the event. Waits while a member cannot keep up. */
   public String publish(String topic, byte[] payload, String... after) {
-    var limit = limit();
-    if (session.hasWaitingParts)
-      session.ready(limit); // An earlier subscription must get this event.
-    var body = Map.of("topic", topic, "payload_base64", payload, "after", List.of(after));
-    return http.request("POST", "events", body, limit, Duration.ZERO).text("id");
+    return events.publish(topic, payload, List.of(after), limit());
   }
 
   public String publish(String topic, String text, String... after) {
     return publish(topic, text.getBytes(UTF_8), after);
+  }
+
+  /**
+   * As {@code publish}, without waiting. These calls keep their order. Do not change the payload
+   * before the future completes, and do not block in its callbacks.
+   */
+  public CompletableFuture<String> publishAsync(String topic, byte[] payload, String... after) {
+    return publishQueue.add(topic, payload, List.of(after), limit());
+  }
+
+  /** For many events whose ids you do not need. */
+  public Publisher publisher() {
+    return publishers.open();
   }
 
   public Subscription subscribe(String... topics) {

@@ -1,5 +1,7 @@
 package grapevine;
 
+import java.util.List;
+
 /** Base of the errors of this library. After an interruption the thread's flag stays set. */
 public class GrapevineException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -74,6 +76,23 @@ public class GrapevineException extends RuntimeException {
 
     NoInstance(String service) {
       super("no instance of '" + service + "' is available; see 'grapevine status'", null);
+    }
+  }
+
+  /** Events of a publisher have failed. */
+  public static final class NotPublished extends GrapevineException {
+    private static final long serialVersionUID = 1;
+    private final Publisher.Failure[] failures;
+
+    NotPublished(List<Publisher.Failure> all) {
+      super(
+          all.get(0) + (all.size() > 1 ? " (and " + (all.size() - 1) + " more)" : ""),
+          all.get(0).cause());
+      failures = all.toArray(Publisher.Failure[]::new);
+    }
+
+    public List<Publisher.Failure> failures() {
+      return List.of(failures);
     }
   }
 

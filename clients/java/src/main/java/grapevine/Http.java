@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.Set;
 
 /** Requests to the daemon, and the rules for repeating them. */
 final class Http {
@@ -32,6 +33,16 @@ final class Http {
    * later by the extra time.
    */
   Json request(String method, String path, Object body, TimeLimit limit, Duration extraTime) {
+    return request(method, path, body, limit, extraTime, Set.of(429, 503));
+  }
+
+  Json request(
+      String method,
+      String path,
+      Object body,
+      TimeLimit limit,
+      Duration extraTime,
+      Set<Integer> repeatedStatuses) {
     // An attempt in the last moment would turn a known failure into an unknown outcome.
     long reserveNanos = Math.min(limit.nanosLeft() / 4, 500_000_000);
     boolean hasNewToken = false;
@@ -47,7 +58,7 @@ final class Http {
         if (refused.status == 401 && !hasNewToken) {
           hasNewToken = true;
           reset();
-        } else if (refused.status != 429 && refused.status != 503) {
+        } else if (!repeatedStatuses.contains(refused.status)) {
           throw refused;
         }
       } catch (Unavailable unavailable) {
@@ -76,11 +87,12 @@ final class Http {
     if (to == null) endpoint = to = discovery.find();
     var headers = new HashMap<String, String>();
     headers.put("accept", "application/json");
-    headers.put("content-type", "application/json");
+    headers.put(
+        "content-type",
+        body instanceof EventBatch ? "application/octet-stream" : "application/json");
     if (!to.token().isEmpty()) headers.put("authorization", "Bearer " + to.token().strip());
-    byte[] content = body == null ? new byte[0] : new Json(body).toString().getBytes(UTF_8);
     var request =
-        new Transport.Request(method, to.url(), path, headers, content, to.tokenFile(), limit);
+        new Transport.Request(method, to.url(), path, headers, encode(body), to.tokenFile(), limit);
     var response = transport.send(request);
     if (response.status() < 300) return response;
     Refused refused = refusal(response, limit);
@@ -99,6 +111,11 @@ final class Http {
   void release() {
     transport.close();
     deadline.release();
+  }
+
+  private static byte[] encode(Object body) {
+    if (body instanceof EventBatch batch) return batch.bytes();
+    return body == null ? new byte[0] : new Json(body).toString().getBytes(UTF_8);
   }
 
   private Refused refusal(Transport.Response response, TimeLimit limit) throws IOException {

@@ -1,12 +1,8 @@
 package grapevine;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import grapevine.GrapevineException.Closed;
 import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -26,7 +22,6 @@ import java.util.function.BooleanSupplier;
 final class Session {
   private static final Duration SILENCE_MAX = Duration.ofSeconds(45);
   private static final long HEARTBEAT_MS_DEFAULT = 15_000; // Of daemons that name none.
-  private static final int LINE_BYTES_MAX = 64 << 20;
   private static final long JOIN_MS_MAX = 5000; // Nothing special in this value.
   static final Duration ANSWER_TIME = Duration.ofSeconds(2); // Enough for a daemon that works.
   final Http http;
@@ -35,6 +30,7 @@ final class Session {
   volatile boolean hasWaitingParts; // Added while the daemon was away.
   private final Map<String, Part> parts = new ConcurrentHashMap<>();
   private volatile InputStream stream;
+  private volatile boolean hasBatches;
   private Thread reader;
   private Thread writer;
   private final PartQueue queue = new PartQueue();
@@ -267,7 +263,8 @@ final class Session {
     }
     Json answer = new Json(null);
     try {
-      answer = change("PUT", streamId + "/" + part.route + "/" + part.name, body);
+      String query = hasBatches && part instanceof Subscription ? "?batches=1" : "";
+      answer = change("PUT", streamId + "/" + part.route + "/" + part.name + query, body);
       part.acceptedIn = streamId;
     } catch (Refused refused) {
       if (refused.status == 404 && !refused.field.equals("path")) throw refused;
@@ -332,40 +329,31 @@ final class Session {
     }
   }
 
-  /** A line without its end was cut, and will come again. */
   private void read(InputStream input) throws IOException {
     byte[] piece = new byte[64 << 10];
-    var line = new ByteArrayOutputStream();
-    while (line.size() <= LINE_BYTES_MAX) {
+    var parser = new ItemParser(this::take);
+    while (true) {
       int count = http.deadline.within(SILENCE_MAX, input, () -> input.read(piece));
       if (count < 0) break;
       boolean wasSilent = !isLive(id);
       heardAtNanos = System.nanoTime();
       if (wasSilent) parts.values().forEach(Part::silenceEnded);
-      // One character for each byte: String has the fastest search.
-      String letters = new String(piece, 0, count, ISO_8859_1);
-      int begin = 0;
-      for (int end; (end = letters.indexOf('\n', begin)) >= 0; begin = end + 1) {
-        line.write(piece, begin, end - begin);
-        take(line.toString(UTF_8));
-        line.reset();
-      }
-      line.write(piece, begin, count - begin);
+      parser.feed(piece, count);
     }
     throw new Unavailable("the connection to the daemon was lost");
   }
 
-  private void take(String line) {
-    if (!line.startsWith("data: ")) return;
-    Json item = Json.parse(line.substring(6));
+  private void take(Json item, EventBatch events) {
     Part part = parts.get(item.text("subscription"));
     if (part != null) {
       synchronized (part.lock) {
-        part.take(item);
+        if (part instanceof Subscription subscription) subscription.take(item, events);
+        else part.take(item);
         part.lock.notifyAll();
       }
       if (part instanceof ServiceList) wakeCallers();
     } else if (item.text("type").equals("session")) {
+      hasBatches = item.is("has_batches");
       restore(item.text("id"), item.number("heartbeat_ms"));
     } else if (item.text("type").equals("ended")) {
       throw new Unavailable("the daemon has ended the stream: " + item.text("reason"));

@@ -14,9 +14,12 @@ import java.util.stream.Stream;
 
 /** Items in order. */
 public final class Subscription extends Part {
-  private final Queue<Json> unread = new ArrayDeque<>(); // The daemon limits it.
+  private final Queue<Unread> unread = new ArrayDeque<>(); // The daemon limits it.
   private final Map<String, String> position = new HashMap<>();
   private boolean isCursorPending; // Items can overtake the answer that has the first cursor.
+  private ReceivedBatch batch; // Not null while a part of a batch has been read.
+
+  private record Unread(Json data, EventBatch events) {}
 
   Subscription(Session session, Filter filter) {
     super(session, "subscriptions", filter.body());
@@ -26,6 +29,7 @@ public final class Subscription extends Part {
   /** The position after the last item that you have got. Store it to continue there. */
   public String cursor() {
     synchronized (lock) {
+      if (batch != null) pass(batch.cursor());
       return String.join(",", position.values());
     }
   }
@@ -49,22 +53,39 @@ public final class Subscription extends Part {
   }
 
   private boolean hasItem() {
-    return !unread.isEmpty() && !isCursorPending;
+    return !isAllRead() && !isCursorPending;
+  }
+
+  private boolean isAllRead() {
+    return batch == null && unread.isEmpty();
   }
 
   private Item poll() {
     synchronized (lock) {
       while (error == null && hasItem()) {
-        Json data = unread.remove();
-        String type = data.text("type");
-        if (type.equals("position") || type.equals("paused")) position.clear();
-        if (type.equals("paused")) attachedTo = "";
-        pass(data.text("cursor"));
-        Item item = read(type, data);
+        Item item = batch == null ? readItem(unread.remove()) : readFromBatch();
         if (item != null) return item;
       }
       return null;
     }
+  }
+
+  private Item readItem(Unread next) {
+    String type = next.data.text("type");
+    if (type.equals("position") || type.equals("paused")) position.clear();
+    if (type.equals("paused")) attachedTo = "";
+    pass(next.data.text("cursor"));
+    if (next.events != null) batch = new ReceivedBatch(next.data, next.events);
+    return read(type, next.data);
+  }
+
+  private Item readFromBatch() {
+    Item event = batch.next();
+    if (batch.isAtEnd()) {
+      pass(batch.cursor());
+      batch = null;
+    }
+    return event;
   }
 
   private void pass(String cursor) {
@@ -110,8 +131,8 @@ public final class Subscription extends Part {
   @Override
   Map<String, Object> body() {
     if (!position.isEmpty()) wanted.put("cursor", cursor());
-    isCursorPending = position.isEmpty() && unread.isEmpty();
-    return unread.isEmpty() ? super.body() : null;
+    isCursorPending = position.isEmpty() && isAllRead();
+    return isAllRead() ? super.body() : null;
   }
 
   @Override
@@ -123,8 +144,8 @@ public final class Subscription extends Part {
     }
   }
 
-  @Override
-  void take(Json item) {
-    unread.add(item);
+  /** Only an item "batch" has events. */
+  void take(Json item, EventBatch events) {
+    unread.add(new Unread(item, events));
   }
 }

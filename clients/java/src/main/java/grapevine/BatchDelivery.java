@@ -1,0 +1,75 @@
+package grapevine;
+
+import grapevine.GrapevineException.Closed;
+import grapevine.GrapevineException.Refused;
+import grapevine.GrapevineException.Unavailable;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+
+/** Sends one batch of a publisher, singly if necessary, and keeps what has failed. */
+final class BatchDelivery {
+  // The daemon stops waiting for a slow member after 30 seconds.
+  private static final Duration BUSY_TIME = Duration.ofSeconds(60);
+  final FailureList failures = new FailureList();
+  private final EventRoutes routes;
+  private TimeLimit limit; // Of the latest request.
+  private GrapevineException outage;
+
+  BatchDelivery(EventRoutes routes) {
+    this.routes = routes;
+  }
+
+  /** If the daemon has accepted nothing in time, this is why later events fail. Otherwise null. */
+  GrapevineException outage() {
+    return outage;
+  }
+
+  void send(EventBatch batch, long first) {
+    long last = first + batch.count() - 1;
+    if (routes.hasBatches()) {
+      RuntimeException error = post("batches", batch);
+      if (error == null) return;
+      if (!(error instanceof Refused refused && routes.fallBack(refused))) {
+        fail(first, last, error);
+        return;
+      }
+    }
+    for (long number = first; number <= last; number++) {
+      var body = EventRoutes.bodyOf(batch.nextTopic(), batch.payload(), List.of());
+      RuntimeException error = outage == null ? post("events", body) : outage;
+      if (error != null) fail(number, number, error);
+    }
+  }
+
+  /** Returns the failure, or null. */
+  private RuntimeException post(String path, Object body) {
+    TimeLimit busy = TimeLimit.after(BUSY_TIME);
+    for (int refusals = 0; ; refusals++) {
+      limit = TimeLimit.after(routes.http.timeout);
+      try {
+        routes.awaitSubscriptions(limit);
+        routes.http.request("POST", path, body, limit, Duration.ZERO, Set.of(503));
+        return null;
+      } catch (Refused refused) {
+        var pause = Duration.ofMillis(Math.max(refused.retryAfterMs, Http.pauseMs(refusals)));
+        if (refused.status != 429 || pause.compareTo(busy.left()) > 0) return refused;
+        TimeLimit.after(pause).sleep();
+      } catch (RuntimeException error) {
+        return error;
+      }
+    }
+  }
+
+  private void fail(long first, long last, RuntimeException error) {
+    boolean wasSent = !(error instanceof Refused || error instanceof Closed);
+    if (error instanceof Unavailable unavailable) {
+      wasSent = unavailable.wasSent;
+      if (!wasSent) outage = unavailable;
+      else if (limit.isOver()) outage = new Unavailable("the daemon does not answer");
+    } else if (error instanceof Refused refused && Set.of(429, 503).contains(refused.status)) {
+      outage = refused;
+    }
+    failures.add(new Publisher.Failure(first, last, error, wasSent));
+  }
+}
