@@ -30,6 +30,8 @@ object Driver {
     }
     def payload: ByteString =
       ByteString(json.text("payload") * int("repeat").getOrElse(1), ISO_8859_1)
+    def numbers: Iterator[ByteString] = (int("first").get to int("last").get).iterator
+      .map(each => ByteString("0".repeat(int("size").get - s"$each".length) + each))
   }
 
   def main(arguments: Array[String]): Unit = {
@@ -49,16 +51,20 @@ object Driver {
 
   private def answer(line: Json): Any =
     try toJson(obey(line))
-    catch {
-      case refused: Refused => s"error: refused ${refused.status} ${refused.field}".trim
-      case failure: Unavailable =>
-        System.err.println(failure)
-        if (failure.wasSent) "error: unknown outcome" else "error: unavailable"
-      case _: Closed => "error: closed"
-      case wrong: IllegalArgumentException =>
-        wrong.printStackTrace()
-        "error: invalid"
-    }
+    catch errorOf
+
+  private def errorOf: PartialFunction[Throwable, Any] = {
+    case failed: NotPublished =>
+      failed.failures.asScala.map(it => s"${it.first}-${it.last} ${errorOf(it.cause)}").asJava
+    case refused: Refused => s"error: refused ${refused.status} ${refused.field}".trim
+    case failure: Unavailable =>
+      System.err.println(failure)
+      if (failure.wasSent) "error: unknown outcome" else "error: unavailable"
+    case _: Closed => "error: closed"
+    case wrong: IllegalArgumentException =>
+      wrong.printStackTrace()
+      "error: invalid"
+  }
 
   private def obey(line: Json): Any = {
     def keep(part: Future[Resource]): Unit = parts(line.text("part")) = result(part)
@@ -73,6 +79,7 @@ object Driver {
       case "group_kill" => group.kill(line.int("index").get)
       case "group_close" => group.close()
       case "spawn" => new ProcessBuilder(line.texts("command"): _*).start().pid
+      case "publisher" => parts(line.text("part")) = client.publisher()
       case "subscribe" => keep(client.subscribe(filter(line)))
       case "register" => keep(client.register(service(line)))
       case "lookup" => keep(client.lookup(line.text("name"), line.texts("tags"): _*))
@@ -89,6 +96,8 @@ object Driver {
       case "request" =>
         client.request(line.text("method"), line.text("path"), plain(line.get("body").value))
       case "publish" => client.publish(line.text("topic"), line.payload, line.texts("after"))
+      case "publish_numbers" =>
+        line.numbers.map(client.publish(line.text("topic"), _)).toVector.map(result).distinct.size
       case "members" => result(client.members()).map(it => s"${it.name} ${it.status}").sorted
       case "record" => client.record(line.optional("member"))
       case "set_record" => client.setRecord(key, line.text("value"))
@@ -122,6 +131,13 @@ object Driver {
 
   private def onPart(verb: String, part: Resource, line: Json): Any = (verb, part) match {
     case ("close", _) => part.close()
+    case ("send", it: Publisher) => it.publish(line.text("topic"), line.payload)
+    case ("send_numbers", it: Publisher) =>
+      // Calls overlap, so that the scenarios also check the order of those that wait for room.
+      line.numbers.map(it.publish(line.text("topic"), _)).grouped(100).foreach(_.foreach(result))
+    case ("flush", it: Publisher) =>
+      result(it.flush())
+      Nil
     case ("next", it: Subscription) => it.next()
     case ("tally", it: Subscription) => tally(it, line)
     case ("cursor", it: Subscription) => it.cursor

@@ -13,6 +13,7 @@ import scala.concurrent.duration._
 import scala.concurrent.{Await, Future}
 import scala.jdk.CollectionConverters._
 import scala.jdk.DurationConverters._
+import scala.jdk.FutureConverters._
 import scala.jdk.OptionConverters._
 import scala.util.control.NonFatal
 
@@ -44,7 +45,7 @@ object Client {
 final class Client(java: grapevine.Client) extends Resource {
   private val threads = new Threads
 
-  /** Deregisters its instances, and ends its streams, lookups, handlers and threads. */
+  /** Flushes its publishers, deregisters its instances, and ends all else that it has opened. */
   def close(): Future[Unit] = threads.waiting {
     try java.close()
     finally threads.release()
@@ -57,10 +58,13 @@ final class Client(java: grapevine.Client) extends Resource {
   def request(method: String, path: String, body: Any = None): Future[Json] =
     timed(_.request(method, path, ToJava.json(body)))
 
-  /** Gives the id of the event. It completes late while a member cannot keep up. */
+  /** Gives the id of the event. Calls keep their order, and wait while a member cannot keep up. */
   def publish(topic: String, payload: ByteString, after: Seq[String] = Nil): Future[String] =
-    timed(_.publish(topic, payload.toArray, after: _*))
+    threads.counted(java.publishAsync(topic, payload.toArray, after: _*).asScala)
   def publish(topic: String, text: String): Future[String] = publish(topic, ByteString(text))
+
+  /** For many events whose ids you do not need. */
+  def publisher(): Publisher = new Publisher(java.publisher(), threads)
 
   def subscribe(topics: String*): Future[Subscription] = subscribe(Filter(topics))
   def subscribe(filter: Filter): Future[Subscription] =

@@ -9,7 +9,7 @@ import scala.concurrent.{Await, Future}
 import scala.jdk.DurationConverters._
 import scala.jdk.FutureConverters._
 import scala.jdk.OptionConverters._
-import scala.util.Using
+import scala.util.{Success, Try, Using}
 
 /** The client, and what it opens. `Using` closes it, and blocks until that is done. */
 trait Resource {
@@ -35,13 +35,20 @@ final class Subscription private[scaladsl] (java: grapevine.Subscription, thread
   def cursor: String = java.cursor()
 
   /** None after the timeout, or when the subscription is closed. */
-  def next(timeout: Duration = Duration.Inf): Future[Option[Item]] = threads.waiting(take(timeout))
+  def next(timeout: Duration = Duration.Inf): Future[Option[Item]] = read(timeout)(identity)
 
   /** Takes items on demand. The end of the stream closes the subscription. */
   def source: Source[Item, NotUsed] = Streams.of(Future.successful(this))(_.next())
 
   private[scaladsl] def nextWithCursor(): Future[Option[(Item, String)]] =
-    threads.waiting(take(Duration.Inf).map(_ -> cursor))
+    read(Duration.Inf)(_ -> cursor)
+
+  /** An item that has arrived needs no other thread. */
+  private def read[A](timeout: Duration)(result: Item => A): Future[Option[A]] =
+    Try(take(Duration.Zero).map(result)) match {
+      case Success(None) => threads.waiting(take(timeout).map(result))
+      case outcome => Future.fromTry(outcome)
+    }
 
   private def take(timeout: Duration) =
     java.next(ToJava.duration(timeout)).toScala.map(FromJava.item)

@@ -2,17 +2,29 @@ package grapevine.scaladsl
 
 import java.util.concurrent._
 import scala.concurrent.{ExecutionContext, Future}
+import scala.util.Try
 
 /** Runs the blocking calls of one Java client, so that they block no thread of the application. */
 private final class Threads {
   private val RequestsRunningMax = 64
   private val RequestsWaitingMax = 10000
-  private val requests =
-    new Pool(RequestsRunningMax, RequestsRunningMax, new LinkedBlockingQueue(RequestsWaitingMax))
+  private val places = new Semaphore(RequestsRunningMax + RequestsWaitingMax)
+  private val requests = new Pool(RequestsRunningMax, RequestsRunningMax, new LinkedBlockingQueue)
   private val waits = new Pool(0, Int.MaxValue, new SynchronousQueue)
 
   /** For a call that ends within a timeout. */
-  def request[A](call: => A): Future[A] = Future(call)(requests.context)
+  def request[A](call: => A): Future[A] = counted(Future(call)(requests.context))
+
+  /** Begins a request unless too many are waiting. */
+  def counted[A](begin: => Future[A]): Future[A] =
+    if (places.tryAcquire())
+      Future.fromTry(Try(begin)).flatten.andThen(_ => places.release())(ExecutionContext.parasitic)
+    else
+      Future.failed(
+        new RejectedExecutionException(
+          s"$RequestsWaitingMax requests are waiting; start fewer at a time, such as with mapAsync"
+        )
+      )
 
   /** For a call that may last, or must not wait for requests. Each gets a thread. */
   def waiting[A](call: => A): Future[A] = Future(call)(waits.context)
@@ -28,11 +40,6 @@ private final class Threads {
       val thread = new Thread(work, "grapevine-scala")
       thread.setDaemon(true)
       thread
-    }
-    setRejectedExecutionHandler { (_, _) =>
-      throw new RejectedExecutionException(
-        s"$RequestsWaitingMax requests are waiting; start fewer at a time, such as with mapAsync"
-      )
     }
   }
 }

@@ -6,6 +6,7 @@ package object scaladsl {
   type Unavailable = GrapevineException.Unavailable
   type Closed = GrapevineException.Closed
   type NoInstance = GrapevineException.NoInstance
+  type NotPublished = GrapevineException.NotPublished
   type NotSent = GrapevineException.NotSent
   type NoAnswer = GrapevineException.NoAnswer
 }
