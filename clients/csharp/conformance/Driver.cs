@@ -11,7 +11,8 @@ using Grapevine.Testing;
 
 internal static class Driver {
   private static readonly Encoding Latin = Encoding.GetEncoding("iso-8859-1");
-  private static readonly Dictionary<string, Part> Parts = new Dictionary<string, Part>();
+  private static readonly Dictionary<string, IDisposable> Parts =
+    new Dictionary<string, IDisposable>();
   private static GrapevineClient client;
   private static TestGroup group;
 
@@ -49,16 +50,20 @@ internal static class Driver {
     try {
       return (given["part"].IsNull ? OnClient(given) : OnPart(given)).GetAwaiter().GetResult();
     }
-    catch (RefusedException error) { return $"error: refused {error.Status} {error.Field}".Trim(); }
-    catch (UnavailableException error) {
-      Console.Error.WriteLine(error.Message);
-      return error.WasSent ? "error: unknown outcome" : "error: unavailable";
+    catch (NotPublishedException error) {
+      return error.Failures.Select(it => $"{it.First}-{it.Last} {ErrorOf(it.Cause)}");
     }
-    catch (ObjectDisposedException) { return "error: closed"; }
-    catch (ArgumentException error) {
-      Console.Error.WriteLine(error);
-      return "error: invalid";
-    }
+    catch (Exception error) { return ErrorOf(error); }
+  }
+
+  private static string ErrorOf(Exception error) {
+    if (error is RefusedException no) return $"error: refused {no.Status} {no.Field}".Trim();
+    if (error is ObjectDisposedException) return "error: closed";
+    Console.Error.WriteLine(error.Message);
+    if (error is UnavailableException away)
+      return away.WasSent ? "error: unknown outcome" : "error: unavailable";
+    if (error is ArgumentException) return "error: invalid";
+    throw new InvalidOperationException("an unexpected error", error);
   }
 
   private static async Task<object> OnClient(Json given) {
@@ -82,6 +87,9 @@ internal static class Driver {
         return await client.RequestAsync(given["method"].Text, given["path"].Text, body);
       case "publish":
         return await client.PublishAsync(given["topic"].Text, Bytes(given), Texts(given["after"]));
+      case "publish_numbers":
+        var calls = Numbers(given).Select(each => client.PublishAsync(given["topic"].Text, each));
+        return (await Task.WhenAll(calls)).Distinct().Count();
       case "members":
         return Sorted((await client.GetMembersAsync()).Select(it => $"{it.Name} {it.Status}"));
       case "record": return await client.GetRecordAsync(given["member"].Text);
@@ -118,6 +126,7 @@ internal static class Driver {
     var items = part as Subscription;
     var instance = part as Registration;
     var lookup = part as Lookup;
+    var publisher = part as Publisher;
     var keys = part as FollowedKeys;
     var count = (int)given["count"].Number;
     switch (given["do"].Text) {
@@ -129,6 +138,13 @@ internal static class Driver {
       case "text": return keys.Text(given["key"].Text, "none");
       case "copy": return keys.Entries.Select(Describe);
       case "changes": return (await keys.ChangesAsync()).Select(Describe);
+      case "publisher": part = client.CreatePublisher(); break;
+      case "send": await publisher.PublishAsync(given["topic"].Text, Bytes(given)); break;
+      case "send_numbers":
+        var topic = given["topic"].Text;
+        foreach (var each in Numbers(given)) await publisher.PublishAsync(topic, each);
+        break;
+      case "flush": await publisher.FlushAsync(); return Array.Empty<string>();
       case "close": part.Dispose(); break;
       case "next": return Describe(await items.ReadAsync());
       case "tally": return await Tally(items, given);
@@ -200,6 +216,12 @@ internal static class Driver {
       if (kinds.LastOrDefault() != kind) kinds.Add(kind);
     }
     return kinds;
+  }
+
+  private static IEnumerable<string> Numbers(Json given) {
+    var size = (int)given["size"].Number;
+    for (long next = given["first"].Number, last = given["last"].Number; next <= last; next++)
+      yield return $"{next}".PadLeft(size, '0');
   }
 
   private static string Describe(Value value) {

@@ -27,6 +27,9 @@ internal static partial class LibraryTest {
       ClosingALookupTwiceKeepsItsEqual, ADroppedLookupIsCollected, ATimeoutEndsACallsFunction,
       OffSavesNothing, ADamagedFileIsNoList, AFileHasAtMost16MiB, ARefusalDeletesTheFile,
       AGetIsNotRepeatedAfter504,
+      EachPublishHasItsOwnOutcome, AnEventOfABatchHasItsJson, The257thPublisherIsRefused,
+      TheLastRangeCoversFailuresAboveTheLimit, EventsWaitBehindAFullBuffer,
+      WaitingPublishesEndAtTheirDeadlines, The65537thWaitingPublishIsRefused,
     };
 #if NET
     if (arguments is not ["--standard"]) tests = [.. tests, .. HandlerTests()];

@@ -139,6 +139,7 @@ task_install() {
     cp library/conformance/Driver.cs driver-csharp.cs
     cp library/conformance/LibraryTest.cs own-test.cs
     cp library/conformance/SavedListsTest.cs own-test-lists.cs
+    cp library/conformance/PublishingTest.cs own-test-publishing.cs
     cp library/examples/Chat.cs chat.cs
     readme_block csharp 3 >readme-csharp.cs
     if has_dotnet; then install_for_dotnet "${names[@]}"; else install_for_mono "${names[@]}"; fi

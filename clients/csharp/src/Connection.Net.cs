@@ -4,7 +4,6 @@ using System.IO;
 using System.Net;
 using System.Net.Http;
 using System.Net.Sockets;
-using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -57,15 +56,15 @@ namespace Grapevine {
     }
 
     /// <summary>Sends a request, and returns the status of the answer.</summary>
-    public async Task<int> Send(string method, string path, string body, CancellationToken token) {
+    public async Task<int> Send(
+      string method, string path, string type, byte[] body, CancellationToken token) {
       using var request = new HttpRequestMessage(new(method), new Uri(prefix + path, Verbatim));
       request.Headers.Accept.Add(new("application/json"));
       if (Target.Token != null) request.Headers.Authorization = new("Bearer", Target.Token);
       // .NET silently repeats a request without content, so an empty body is content too.
-      var bytes = Encoding.UTF8.GetBytes(body);
-      request.Content = new ByteArrayContent(bytes);
-      request.Content.Headers.ContentType = new("application/json");
-      if (bytes.Length > UnannouncedBytesMax) request.Headers.ExpectContinue = true;
+      request.Content = new ByteArrayContent(body);
+      request.Content.Headers.ContentType = new(type);
+      if (body.Length > UnannouncedBytesMax) request.Headers.ExpectContinue = true;
       answer?.Dispose();
       try { answer = await client.SendAsync(request, token); }
       catch (HttpRequestException error) when (error.InnerException != null) {

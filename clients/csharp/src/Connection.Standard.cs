@@ -61,14 +61,17 @@ namespace Grapevine {
     }
 
     /// <summary>Sends a request, and returns the status of the answer.</summary>
-    public async Task<int> Send(string method, string path, string body, CancellationToken token) {
+    public async Task<int> Send(
+      string method, string path, string type, byte[] body, CancellationToken token) {
       if (stream == null) await Open(token);
       WasSent = true;
       var bytes = Encoding.UTF8.GetBytes(
         $"{method} {uri.AbsolutePath.TrimEnd('/')}{path} HTTP/1.1\r\nHost: {uri.Authority}"
         + (Target.Token == null ? "" : $"\r\nAuthorization: Bearer {Target.Token}")
-        + "\r\nAccept: application/json\r\nContent-Type: application/json"
-        + $"\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}");
+        + $"\r\nAccept: application/json\r\nContent-Type: {type}"
+        + $"\r\nContent-Length: {body.Length}\r\n\r\n");
+      Array.Resize(ref bytes, bytes.Length + body.Length);
+      body.CopyTo(bytes, bytes.Length - body.Length);
       try { await stream.WriteAsync(bytes, 0, bytes.Length, token); }
       catch (IOException) { } // The daemon refuses a large body early: read its answer.
       var head = (await ReadUntil("\r\n\r\n")).ToLowerInvariant().Split('\n');

@@ -10,11 +10,16 @@ namespace Grapevine {
   /// <summary>Uses one overlay of the daemon of this host. Threads can share it.</summary>
   public sealed class GrapevineClient : IDisposable {
     private readonly Session session;
+    private readonly Publishers publishers;
+    private readonly PublishQueue publishQueue;
 
     /// <summary>Fails only for wrong options: the daemon need not run yet.</summary>
     public GrapevineClient(ClientOptions options = null) {
       session = new Session { Http = new Http(options ?? new ClientOptions()), Report = Report };
       Lookups = new LookupTable(session);
+      var routes = new EventRoutes(session);
+      publishers = new Publishers { Routes = routes, Report = ReportLostEvents };
+      publishQueue = new PublishQueue(routes);
     }
 
     internal LookupTable Lookups { get; }
@@ -22,13 +27,17 @@ namespace Grapevine {
     /// <summary>Failures in the background. Without a handler they go to Console.Error.</summary>
     public event EventHandler<Exception> Failed;
 
-    /// <summary>Deregisters its instances, and ends all else that it has opened. With the
-    /// exception that has ended the application's work, they count as crashed.</summary>
+    /// <summary>Flushes its publishers, deregisters its instances, and ends all else. With the
+    /// exception that has ended the application's work, the instances count as crashed.</summary>
     public Task CloseAsync(Exception cause = null) => CloseAsync(cause, CancellationToken.None);
 
     /// <summary>The token ends only the waiting: the client is closed in any case.</summary>
-    public Task CloseAsync(Exception cause, CancellationToken token) =>
-      Within(token).Wait(Task.Run(() => session.Close(cause), CancellationToken.None));
+    public async Task CloseAsync(Exception cause, CancellationToken token) {
+      var flushed = publishers.Close();
+      var closed = flushed.ContinueWith(_ => session.Close(cause), TaskScheduler.Default).Unwrap();
+      await Deadline.Never(token).Wait(flushed).ConfigureAwait(false);
+      await Within(token).Wait(closed).ConfigureAwait(false);
+    }
 
     public void Dispose() => CloseAsync().GetAwaiter().GetResult();
 
@@ -43,20 +52,19 @@ namespace Grapevine {
         ? Send(method.ToUpperInvariant(), path, body, answer => answer, Within(token))
         : throw new ArgumentException("the path has wrong characters; escape them with %");
 
-    /// <summary>Returns the event's id. Subscribers get the events in after first.</summary>
+    /// <summary>Returns the event's id. Calls keep their order. Subscribers get the events in
+    /// after first.</summary>
     public async Task<string> PublishAsync(string topic, byte[] payload,
       IEnumerable<string> after = null, CancellationToken token = default) {
-      var deadline = Within(token);
-      // An earlier subscription must get this event.
-      if (session.HasWaitingParts)
-        await Task.Run(() => session.Ready(deadline), token).ConfigureAwait(false);
-      var body = new { topic, payload_base64 = payload, after };
-      var sent = Send("POST", "events", body, it => it["id"].Text, deadline);
+      var sent = publishQueue.Add(topic, payload, after?.ToArray(), Within(token));
       return await sent.ConfigureAwait(false);
     }
 
     public Task<string> PublishAsync(string topic, string text, CancellationToken token = default)
       => PublishAsync(topic, Encoding.UTF8.GetBytes(text), null, token);
+
+    /// <summary>For many events whose ids you do not need.</summary>
+    public Publisher CreatePublisher() => publishers.Open();
 
     public Task<Subscription> SubscribeAsync(Filter filter, CancellationToken token = default) =>
       session.Add(new Subscription(filter), token);
@@ -171,6 +179,12 @@ namespace Grapevine {
       var sent = Send(method, map + EscapeDataString(key), body, Entry.Of, Within(token));
       try { return await sent.ConfigureAwait(false); }
       catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
+    }
+
+    // A program often ends right after closing, before the thread pool would write the line.
+    private void ReportLostEvents(Exception error) {
+      if (Failed == null) Console.Error.WriteLine($"grapevine: {error.Message}");
+      else Report(error);
     }
 
     // On the thread pool, so that a handler can block or close the client.

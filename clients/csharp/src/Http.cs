@@ -1,10 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 
 namespace Grapevine {
+  /// <summary>What a request does after the status 429.</summary>
+  internal enum WhenBusy { Wait, Fail }
+
   /// <summary>Sends requests to the daemon, and has the rules for repeating them.</summary>
   internal sealed class Http : IDisposable {
     public const int IdleMsMax = 30000; // The daemon closes a connection after 60 seconds.
@@ -37,13 +41,14 @@ namespace Grapevine {
     }
 
     /// <summary>Repeats a request until the timeout, while that cannot repeat its effect.</summary>
-    public async Task<Json> Request(
-      string method, string path, object body, Deadline deadline, long extraMs = 0) {
+    public async Task<Json> Request(string method, string path, object body, Deadline deadline,
+      long extraMs = 0, WhenBusy whenBusy = WhenBusy.Wait) {
       var hasNewToken = false;
       for (var failures = 0; ; failures++) {
         try { return await Once(method, path, body, deadline.Plus(extraMs)); }
         catch (GrapevineException error) when (!Support.IsInDoubt(error)) {
           var status = Support.StatusOf(error);
+          if (status == 429 && whenBusy == WhenBusy.Fail) throw;
           if (status == 0 || status == 401) Reset();
           var mayRepeat = status == 0
             ? !((UnavailableException)error).WasSent || method == "GET"
@@ -62,7 +67,10 @@ namespace Grapevine {
     public async Task<Json> Once(
       string method, string path, object body, Deadline deadline,
       Func<Connection, CancellationTokenSource, Task<Json>> read = null) {
-      var content = body == null ? "" : Json.Write(body);
+      var batch = body as EventBatch;
+      var type = batch == null ? "application/json" : "application/octet-stream";
+      var content = batch != null ? batch.ToArray()
+        : Encoding.UTF8.GetBytes(body == null ? "" : Json.Write(body));
       if (path[0] != '/')
         path = $"/v1/overlays/{Uri.EscapeDataString(overlay ?? await Overlay(deadline))}/{path}";
       var isComplete = false;
@@ -74,7 +82,7 @@ namespace Grapevine {
         limit.CancelAfter(deadline.LeftMs);
         connection = CheckOut();
         using (limit.Token.Register(connection.Dispose)) {
-          var status = await connection.Send(method, path, content, limit.Token);
+          var status = await connection.Send(method, path, type, content, limit.Token);
           if (status < 300 && read != null) return await read(connection, limit);
           var answer = await ReadAnswer(connection);
           isComplete = true;

@@ -47,6 +47,7 @@ namespace Grapevine {
       Session.Http.NewDeadline(token).Wait(Session.Remove(this, cause));
     internal virtual bool Prepare() => true;
     internal virtual void Accept(Json answer) { }
+    internal virtual void Deliver(StreamItem item) => Deliver(item.Data);
     internal virtual void Deliver(Json item) { }
     internal virtual void StreamFailed(Exception reason) { }
     internal virtual void End(Exception reason) => Watch.Update(() => ending = Error ?? reason);
@@ -59,8 +60,9 @@ namespace Grapevine {
 
   /// <summary>Items in order, for one reader: call either ReadAsync or RunAsync.</summary>
   public sealed class Subscription : Part {
-    private readonly Queue<Json> unread = new Queue<Json>(); // The daemon limits it.
+    private readonly Queue<StreamItem> unread = new Queue<StreamItem>(); // The daemon limits it.
     private readonly Dictionary<string, string> position = new Dictionary<string, string>();
+    private ReceivedBatch batch; // Not null while a part of a batch has been read.
 
     internal Subscription(Filter filter) : base("subscriptions") {
       var others = filter.Members || filter.Records || filter.Keys.Union(filter.Services).Any();
@@ -77,7 +79,16 @@ namespace Grapevine {
     public event EventHandler<Item> Received;
 
     /// <summary>The position after the last item that you have got.</summary>
-    public string Cursor { get { lock (Watch) return string.Join(",", position.Values); } }
+    public string Cursor {
+      get {
+        lock (Watch) {
+          Advance(batch?.Cursor);
+          return string.Join(",", position.Values);
+        }
+      }
+    }
+
+    private bool HasUnread => batch != null || unread.Count > 0;
 
     /// <summary>The next item, or null when it is closed. Cancelling loses no item.</summary>
     public async Task<Item> ReadAsync(CancellationToken token = default) {
@@ -87,7 +98,7 @@ namespace Grapevine {
         lock (Watch) item = Poll();
         if (item != null) return item;
         if (AttachedTo != Session.Id) await Session.Attach(this, token).ConfigureAwait(false);
-        try { await Until(() => unread.Count > 0, token).ConfigureAwait(false); }
+        try { await Until(() => HasUnread, token).ConfigureAwait(false); }
         catch (ObjectDisposedException) { break; }
       }
       return null;
@@ -98,32 +109,41 @@ namespace Grapevine {
       for (Item item; (item = await ReadAsync(token)) != null;) Received?.Invoke(this, item);
     }
 
-    internal override void Deliver(Json item) => Watch.Update(() => unread.Enqueue(item));
+    internal override void Deliver(StreamItem item) => Watch.Update(() => unread.Enqueue(item));
     internal override void Accept(Json answer) =>
       Watch.Update(() => Advance(position.Count == 0 ? answer["cursor"].Text : null));
 
     internal override bool Prepare() {
       if (position.Count > 0) { Wanted["cursor"] = Cursor; Wanted["from"] = null; }
-      return unread.Count == 0;
+      return !HasUnread;
     }
 
     private Item Poll() {
-      while (unread.Count > 0) {
-        var data = unread.Dequeue();
-        var type = data["type"].Text;
-        if (type == "position" || type == "paused") position.Clear();
-        if (type == "paused") AttachedTo = null;
-        Advance(data["cursor"].Text);
-        var item = type == "event" ? new PublishedEvent() : type == "gap" ? new Gap()
-          : type == "missed" || type == "state_reload" ? new Missed()
-          : type == "member" ? new MemberChange() : type == "record" ? new RecordChange()
-          : type == "state" ? new KeyChange()
-          : type == "service" ? (Item)new ServiceChange() : null;
-        if (item == null) continue;
-        item.Data = data;
-        return item;
-      }
-      return null;
+      Item item = null;
+      while (item == null && HasUnread)
+        item = batch == null ? ReadItem(unread.Dequeue()) : ReadFromBatch();
+      return item;
+    }
+
+    private Item ReadItem(StreamItem next) {
+      var type = next.Data["type"].Text;
+      if (type == "position" || type == "paused") position.Clear();
+      if (type == "paused") AttachedTo = null;
+      Advance(next.Data["cursor"].Text);
+      if (next.Events != null) batch = new ReceivedBatch(next.Data, next.Events);
+      var item = type == "event" ? new PublishedEvent() : type == "gap" ? new Gap()
+        : type == "missed" || type == "state_reload" ? new Missed()
+        : type == "member" ? new MemberChange() : type == "record" ? new RecordChange()
+        : type == "state" ? new KeyChange()
+        : type == "service" ? (Item)new ServiceChange() : null;
+      if (item != null) item.Data = next.Data;
+      return item;
+    }
+
+    private PublishedEvent ReadFromBatch() {
+      var item = batch.Next();
+      if (batch.IsAtEnd) { Advance(batch.Cursor); batch = null; }
+      return item;
     }
 
     private void Advance(string cursor) {

@@ -10,7 +10,6 @@ namespace Grapevine {
   internal sealed class Session {
     private const int SilenceMsMax = 45000; // Three heartbeats of the oldest daemons.
     private const int FirstAttemptMs = 2000; // A working daemon answers within this time.
-    private const int LineBytesMax = 64 << 20;
     private static readonly int[] CleanCodes = { 0, 130, 143 }; // Also after SIGINT and SIGTERM.
     private readonly PartsByName parts = new PartsByName();
     private readonly Watch watch = new Watch(); // Guards the next five.
@@ -23,6 +22,7 @@ namespace Grapevine {
     private Task lastChange = Task.CompletedTask; // Changes run in order, and own the rest.
     private Connection stream;
     private int partCount, failures;
+    private bool hasBatches;
     private volatile bool isClosed, hasPartsWithoutStream;
 
     public Http Http { get; set; }
@@ -141,6 +141,7 @@ namespace Grapevine {
       var body = Id == null || !parts.ContainsKey(part.Name) ? null : part.Claim(Id);
       if (body == null) return;
       var path = $"sessions/{Id}/{part.Route}/{part.Name}";
+      if (hasBatches && part is Subscription) path += "?batches=1";
       try { part.Accept(await Send("PUT", path, body)); }
       catch (GrapevineException error) {
         var isLost = Support.HasStatus(error, 0, 401, 404, 429) && !Support.IsUnknownRoute(error);
@@ -202,36 +203,29 @@ namespace Grapevine {
       AppDomain.CurrentDomain.ProcessExit -= atExit;
     }
 
-    // A last line without its end was cut, and will come again.
     private async Task<Json> Follow(Connection connection, CancellationTokenSource limit) {
-      var line = new MemoryStream();
-      for (ArraySegment<byte> piece; (piece = await connection.Read()).Count > 0;) {
-        limit.CancelAfter(SilenceMsMax);
-        for (int at = piece.Offset, end = at + piece.Count, stop; at < end; at = stop + 1) {
-          stop = Array.IndexOf(piece.Array, (byte)'\n', at, end - at);
-          line.Write(piece.Array, at, (stop < 0 ? end : stop) - at);
-          if (line.Length > LineBytesMax) throw new IOException("an item is too long");
-          if (stop < 0) break;
-          var text = Support.Utf8(line.ToArray());
-          line.SetLength(0);
+      using (var parser = new ItemParser()) {
+        for (ArraySegment<byte> piece; (piece = await connection.Read()).Count > 0;) {
+          limit.CancelAfter(SilenceMsMax);
           Heartbeat?.Hear();
-          if (text.StartsWith("data: ", StringComparison.Ordinal))
-            await Dispatch(Json.Parse(text.Substring(6)), connection);
+          foreach (var item in parser.Feed(piece)) await Dispatch(item, connection);
         }
       }
       throw new IOException("the connection was lost");
     }
 
-    private Task Dispatch(Json item, Connection connection) {
+    private Task Dispatch(StreamItem next, Connection connection) {
+      var item = next.Data;
       if (item["type"].Text == "session") return Change(() => Restore(item, connection));
       if (item["type"].Text == "ended")
         throw new UnavailableException($"the daemon has ended the stream: {item["reason"]}");
-      if (parts.TryGetValue(item["subscription"].Text ?? "", out var part)) part.Deliver(item);
+      if (parts.TryGetValue(item["subscription"].Text ?? "", out var part)) part.Deliver(next);
       return Task.CompletedTask;
     }
 
     private async Task Restore(Json first, Connection connection) {
       (Id, stream) = (first["id"].Text, connection);
+      hasBatches = first["has_batches"].IsTrue;
       Heartbeat = new Heartbeat(first["heartbeat_ms"].Number);
       foreach (var part in parts.Values) {
         try { await Put(part); }

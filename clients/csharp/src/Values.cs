@@ -78,7 +78,10 @@ namespace Grapevine {
 
   /// <summary>What the daemon has sent. Data also has the fields of newer daemons.</summary>
   public abstract class Value {
-    public Json Data { get; internal set; }
+    private Json data;
+
+    public Json Data { get { return data ?? (data = MakeData()); } internal set { data = value; } }
+    internal virtual Json MakeData() => null;
   }
 
   /// <summary>A daemon of the overlay. Its status is alive, suspect, dead or left.</summary>
@@ -168,13 +171,30 @@ namespace Grapevine {
   public abstract class Item : Value { }
 
   public sealed class PublishedEvent : Item {
-    public string Id => Data["id"].Text;
-    public string Topic => Data["topic"].Text;
-    public byte[] Payload => Data.BytesAt("payload");
-    public string Text => Data["payload"].Text ?? Support.Utf8(Payload);
-    public string Publisher => Data["publisher"].Text;
-    public long Sequence => Data["sequence"].Number;
-    public long PublishedAtMs => Data["published_at_ms"].Number;
+    // Only an event of a batch has these. Its id and its JSON are made when they are read.
+    private readonly Json batch;
+    private readonly int index;
+    private readonly string topic;
+    private readonly byte[] payload;
+
+    public PublishedEvent() { }
+
+    internal PublishedEvent(Json batch, int index, string topic, byte[] payload) {
+      this.batch = batch;
+      this.index = index;
+      this.topic = topic;
+      this.payload = payload;
+    }
+
+    public string Id => batch == null ? Data["id"].Text : EventBatch.IdOf(batch, batch, index);
+    public string Topic => topic ?? Data["topic"].Text;
+    public byte[] Payload => batch == null ? Data.BytesAt("payload") : (byte[])payload.Clone();
+    public string Text => Support.Utf8(payload) ?? Data["payload"].Text ?? Support.Utf8(Payload);
+    public string Publisher => (batch ?? Data)["publisher"].Text;
+    public long Sequence => (batch ?? Data)["sequence"].Number + index;
+    public long PublishedAtMs => (batch ?? Data)["published_at_ms"].Number;
+    internal override Json MakeData() =>
+      batch == null ? null : ReceivedBatch.DataOf(this, batch, index);
   }
 
   /// <summary>The events First to Last of a publisher are lost. Their topics are unknown.</summary>
