@@ -6,7 +6,8 @@ find_package(OpenSSL 3 REQUIRED)
 find_package(Threads REQUIRED)
 
 add_library(grapevine_client STATIC src/client.cpp src/connection.cpp src/keys.cpp src/lookup.cpp
-            src/parts.cpp src/port_owner.cpp src/requester.cpp src/session.cpp src/testing.cpp)
+            src/parts.cpp src/port_owner.cpp src/publisher.cpp src/requester.cpp src/session.cpp
+            src/testing.cpp)
 add_library(Grapevine::client ALIAS grapevine_client)
 # One unit, because most of the compiler's time goes into the headers of Boost.
 set_target_properties(grapevine_client PROPERTIES EXPORT_NAME client UNITY_BUILD ON

@@ -160,6 +160,38 @@ std::string echo(const Query& query) {
     return query.sender + " asks " + query.payload;
 }
 
+Strings numbers(const Line& l) {
+    Strings all;
+    const int size = l.number("size"), last = l.number("last");
+    for (int number = l.number("first"); number <= last; ++number) {
+        const std::string digits = std::to_string(number);
+        all.push_back(std::string(size - digits.size(), '0') + digits);
+    }
+    return all;
+}
+
+std::string refusal_text(int status, const std::string& field) {
+    return "error: refused " + std::to_string(status) + (field.empty() ? "" : " " + field);
+}
+
+json::value on_publisher(const std::string& verb, Publisher& publisher, const Line& l) try {
+    const std::string topic = l.text("topic");
+    if (verb == "flush") publisher.flush();
+    if (verb == "send") publisher.publish(topic, l.payload());
+    if (verb == "send_numbers") {
+        for (const auto& each : numbers(l)) publisher.publish(topic, each);
+    }
+    return json::array();
+} catch (const PublishFailed& error) {
+    json::array all;
+    for (const auto& each : error.failures) {
+        std::string why = each.was_sent ? "error: unknown outcome" : "error: unavailable";
+        if (each.status != 0) why = refusal_text(each.status, each.field);
+        all.emplace_back(std::to_string(each.first) + "-" + std::to_string(each.last) + " " + why);
+    }
+    return all;
+}
+
 json::value tally(Subscription& subscription, const Line& l) {
     static_assert(std::ranges::input_range<Subscription>);
     json::array kinds;
@@ -275,6 +307,11 @@ json::value on_client(const std::string& verb, Client& client, const Line& l) {
         }
         return found;
     }
+    if (verb == "publish_numbers") {
+        std::set<std::string> ids;
+        for (const auto& each : numbers(l)) ids.insert(client.publish(l.text("topic"), each));
+        return ids.size();
+    }
     if (verb == "record") {
         return json::value_from(client.record(l.text("member")));
     }
@@ -316,8 +353,7 @@ public:
         return obey(l.text("do"), l);
     } catch (const Refused& error) {
         std::cerr << error.what() << '\n';
-        const std::string field = error.field.empty() ? "" : " " + error.field;
-        return json::string("error: refused " + std::to_string(error.status) + field);
+        return json::string(refusal_text(error.status, error.field));
     } catch (const Unavailable& error) {
         std::cerr << error.what() << '\n';
         return error.was_sent ? "error: unknown outcome" : "error: unavailable";
@@ -357,6 +393,8 @@ private:
             part = client.subscribe({l.texts("topics"), l.flag("members"), l.flag("records"),
                                      l.texts("keys"), l.texts("services"), l.text("cursor"),
                                      l.flag("from_oldest")});
+        } else if (verb == "publisher") {
+            part = client.publisher();
         } else if (verb == "register") {
             part = client.register_service(service_of(l));
         } else if (verb == "lookup") {
@@ -371,6 +409,8 @@ private:
             if (verb == "tally") return tally(*subscription, l);
             return json::string(verb == "next" ? show(subscription->next())
                                                : subscription->cursor());
+        } else if (auto* publisher = get_if<Publisher>(&*part)) {
+            return on_publisher(verb, *publisher, l);
         } else if (auto* keys = get_if<FollowedKeys>(&*part)) {
             return on_keys(verb, *keys, l);
         } else if (auto* lookup = get_if<Lookup>(&*part)) {
@@ -383,8 +423,8 @@ private:
 
     std::optional<TestGroup> group_;
     std::deque<Client> clients_;
-    std::map<std::string,
-             std::optional<std::variant<Subscription, Registration, Lookup, Handler, FollowedKeys>>>
+    std::map<std::string, std::optional<std::variant<Subscription, Registration, Lookup, Handler,
+                                                     FollowedKeys, Publisher>>>
         parts_;
 };
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "../src/balancer.hpp"
+#include "../src/outbox.hpp"
 
 namespace {
 using namespace grapevine;
@@ -271,6 +272,32 @@ void a_failure_lasts_ten_seconds_or_until_the_instance_leaves() {
     expect(is_picked(0s));
 }
 
+void an_outbox_is_bounded() {
+    using detail::Outbox;
+    for (const auto& [size, first_batch] : {std::pair(8U, 1024U), std::pair(1024U, 128U)}) {
+        Outbox outbox;
+        const std::string payload(size - 6, 'x');
+        while (outbox.fits({"t", payload})) outbox.add({"t", payload});
+        expect(outbox.added_count() == Outbox::kBytesMax / size);
+        expect(outbox.take().count == first_batch);
+    }
+    Outbox outbox;
+    for (std::uint64_t n = 0; n <= Outbox::kFailuresMax; ++n) outbox.add_failure({2 * n, 2 * n});
+    const PublishFailure end = outbox.take_failures().back();
+    expect(end.first == 2046 && end.last == 2048 && end.was_sent);
+}
+
+void a_limit_ends_the_waits_of_a_publisher() {
+    Client client({.state = "/dev/null", .timeout = 1h, .on_error = [](const std::string&) {}});
+    Publisher publisher = client.publisher();
+    expect(throws<std::invalid_argument>([&] { publisher.publish(std::string(129, 't'), ""); }));
+    for (int left = 2; left > 0; --left) publisher.publish("t", std::string(1 << 20, 'x'));
+    expect(throws<Unavailable>([&] { publisher.within(1ms).publish("t", ""); }));
+    expect(throws<Unavailable>([&] { publisher.within(1ms).flush(); }));
+    client.within(1ms).close();
+    expect(throws<PublishFailed>([&] { publisher.flush(); }));
+}
+
 }  // namespace
 
 int main() {
@@ -283,5 +310,7 @@ int main() {
     times_and_stop_tokens_are_limits(group);
     a_client_keeps_128_destroyed_lookups(group);
     a_failure_lasts_ten_seconds_or_until_the_instance_leaves();
+    an_outbox_is_bounded();
+    a_limit_ends_the_waits_of_a_publisher();
     only_a_sound_saved_list_is_used();
 }

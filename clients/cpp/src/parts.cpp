@@ -1,6 +1,7 @@
 // Subscriptions, registrations and handlers.
 #include <deque>
 
+#include "received_batch.hpp"
 #include "session.hpp"
 
 namespace grapevine {
@@ -15,6 +16,9 @@ struct SubscriptionPart : Part {
     struct Unread {
         std::string type, cursor;
         std::optional<Item> item;
+        std::unique_ptr<ReceivedBatch> batch{};  // It has its own items and cursor.
+
+        bool has_item() const { return batch ? batch->has_event() : item.has_value(); }
     };
     std::deque<Unread> unread;  // The daemon limits it. The first one always has an item.
     StringMap position;
@@ -27,7 +31,8 @@ struct SubscriptionPart : Part {
             cursor.remove_prefix(std::min(entry.size() + 1, cursor.size()));
         }
     }
-    std::string cursor() const {
+    std::string cursor() {
+        if (!unread.empty() && unread.front().batch) pass(unread.front().batch->cursor());
         std::string text;
         for (const auto& each : position) text += (text.empty() ? "" : ",") + each.second;
         return text;
@@ -37,9 +42,15 @@ struct SubscriptionPart : Part {
             const Unread& first = unread.front();
             if (first.type == "paused") is_due = true;
             if (first.type == "paused" || first.type == "position") position.clear();
-            pass(first.cursor);
+            pass(first.batch ? first.batch->cursor() : first.cursor);
             unread.pop_front();
-        } while (!unread.empty() && !unread.front().item);
+        } while (!unread.empty() && !unread.front().has_item());
+    }
+    Item take_first() {
+        Unread& first = unread.front();
+        Item item = first.batch ? Item(first.batch->take()) : *std::exchange(first.item, {});
+        if (!first.has_item()) pop();
+        return item;
     }
     std::string body() override {
         if (!unread.empty()) return "";
@@ -56,8 +67,12 @@ struct SubscriptionPart : Part {
     }
     std::string take(const std::string& type, Json item) override {
         unread.push_back({type, item["cursor"].text(), read_item(type, item)});
-        if (!unread.front().item) pop();
+        if (!unread.front().has_item()) pop();
         return "";
+    }
+    void take_batch(Json item, std::string_view entries) override {
+        unread.push_back({"batch", "", {}, std::make_unique<ReceivedBatch>(item, entries)});
+        if (!unread.front().has_item()) pop();
     }
 };
 
@@ -168,8 +183,7 @@ std::optional<Item> Subscription::next(const WaitLimit& limit) {
     Lock lock(part.mutex);
     part.wait(lock, deadline, [&] { return !part.unread.empty(); });
     if (part.is_ended || part.unread.empty() || deadline.stop.stop_requested()) return {};
-    std::optional<Item> item = std::move(part.unread.front().item);
-    part.pop();
+    std::optional<Item> item = part.take_first();
     const bool needs_more = part.unread.empty() && part.is_due;
     lock.unlock();
     if (needs_more) part.session->attach(part);

@@ -173,8 +173,8 @@ std::string Requester::once(const Call& call, const Deadline& deadline,
     };
     std::string request = call.method + " " + to->address.prefix + path + " HTTP/1.1\r\nHost: ";
     request += to->address.authority + (to->token.empty() ? "" : "\r\nAuthorization: Bearer ");
-    request += to->token + "\r\nAccept: application/json\r\nContent-Type: application/json\r\n";
-    request += "Content-Length: " + std::to_string(call.body.size()) + "\r\n\r\n" + call.body;
+    request += to->token + "\r\nAccept: application/json\r\nContent-Type: " + call.media_type;
+    request += "\r\nContent-Length: " + std::to_string(call.body.size()) + "\r\n\r\n" + call.body;
     Response response;
     try {
         if (is_new) connection->open(to->address, options.ca, to->user);
@@ -194,7 +194,7 @@ std::string Requester::once(const Call& call, const Deadline& deadline,
                   Json(problem)["field"].text(), response.retry_after);
 }
 
-std::string Requester::send(const Call& call, const Deadline& deadline) {
+std::string Requester::send(const Call& call, const Deadline& deadline, IfBusy if_busy) {
     bool has_new_token = false;
     for (int failures = 0;; ++failures) {
         Duration pause = pause_after(failures);
@@ -207,6 +207,7 @@ std::string Requester::send(const Call& call, const Deadline& deadline) {
         } catch (const Refused& error) {
             if (error.status == kUnknownOutcome) throw Unavailable(error.what(), true);
             if (error.status == 401) reset();
+            if (error.status == 429 && if_busy == IfBusy::fail) throw;
             if (error.status == 429) pause = std::max(pause, error.retry_after);
             const bool may_repeat = error.status == 429 || error.status == 503 ||
                                     (error.status == 401 && !std::exchange(has_new_token, true));

@@ -11,7 +11,10 @@ constexpr int kUnknownOutcome = 504;  ///< The daemon does not know whether it h
 
 struct Call {
     std::string method, path, body{};
+    const char* media_type = "application/json";
 };
+
+enum class IfBusy : std::uint8_t { wait, fail };  ///< What follows the status 429.
 
 std::string escape(std::string_view text);
 std::string variable(const std::string& name, const std::string& otherwise = "");
@@ -27,7 +30,7 @@ class Requester {
 public:
     Requester(Options given, std::stop_token life);
     /// Repeats the request until the deadline, while that cannot repeat its effect.
-    std::string send(const Call& call, const Deadline& deadline);
+    std::string send(const Call& call, const Deadline& deadline, IfBusy if_busy = IfBusy::wait);
     /// With a consumer it reads a stream, and the deadline's time bounds only its start.
     /// It throws each status as Refused, also kUnknownOutcome.
     std::string once(const Call& call, const Deadline& deadline,

@@ -1,5 +1,7 @@
 #include "session.hpp"
 
+#include "item_parser.hpp"
+
 namespace grapevine::detail {
 namespace {
 constexpr std::size_t kThreadsMax = 64;  // So many queries of one handler run at a time.
@@ -70,7 +72,27 @@ Deadline Session::deadline(const Limit& limit, Duration extra_time) const {
     return deadline_of(std::chrono::duration<double>(http.options.timeout) + extra_time, limit);
 }
 
+void Session::add_publisher(const std::shared_ptr<Resource>& publisher) {
+    const Lock lock(mutex);
+    check();
+    std::erase_if(publishers_, [](const auto& each) { return each.expired(); });
+    publishers_.push_back(publisher);
+}
+
+Limit Session::close_publishers(Limit limit) {
+    const Deadline until = deadline_of({}, limit);
+    Lock lock(mutex);
+    const auto all = publishers_;
+    lock.unlock();
+    for (const auto& each : all) {
+        if (const auto publisher = each.lock()) publisher->close(limit);
+        if (limit && limit->timeout != WaitLimit().timeout) limit->timeout = until.left();
+    }
+    return limit;
+}
+
 void Session::close(const Limit& limit) {
+    const Limit left = close_publishers(limit);
     end();
     std::vector<std::shared_ptr<Part>> parts;
     Lock lock(mutex);
@@ -78,7 +100,7 @@ void Session::close(const Limit& limit) {
         if (const auto& part = slots_.at(name).part) parts.push_back(part);
         leave(name);
     }
-    await(lock, deadline(limit), [&] { return slots_.empty() || stream == 0; });
+    await(lock, deadline(left), [&] { return slots_.empty() || stream == 0; });
     drop(Closed("the client is closed"));
     slots_.clear();
     changed.notify_all();
@@ -291,8 +313,10 @@ std::string Session::put(Lock& lock, std::uint64_t name) {
     }
     if (body.empty()) return "";
     slots_.at(name).was_put = true;
+    std::string path = find()->route + "/" + std::to_string(name);
+    if (has_batches_ && find()->route == "subscriptions") path += "?batches=1";
     try {
-        const auto answer = request(lock, "PUT", find()->route + "/" + std::to_string(name), body);
+        const auto answer = request(lock, "PUT", path, body);
         if (Part* part = find()) {
             const Lock part_lock(part->mutex);
             part->accept(answer);
@@ -367,14 +391,9 @@ void Session::drop(const std::exception& error) {
 void Session::read() {
     std::string reported;
     for (Duration pause{}; http.sleep({after(pause)});) {
-        std::size_t searched = 0;
-        // A line without its end was cut, and will come again.
+        ItemParser parser;  // An item without its end was cut, and will come again.
         const auto take_lines = [&](std::string& text) {
-            std::size_t begin = 0, end = text.find('\n', searched);
-            for (; end != std::string::npos; end = text.find('\n', begin = end + 1)) {
-                take(std::string_view(text).substr(begin, end - begin));
-            }
-            searched = text.erase(0, begin).size();
+            parser.consume(text, std::bind_front(&Session::take, this));
         };
         Lock lock(mutex);
         if (is_ended) return;
@@ -397,12 +416,10 @@ void Session::read() {
     }
 }
 
-void Session::take(std::string_view line) {
+void Session::take(Json item, std::string_view entries) {
     const auto now = Clock::now();
     if (stream != 0 && fresh_until.exchange(now + 3 * heartbeat_) < now) ++recoveries;
-    if (!line.starts_with("data: ")) return;
-    const json::value parsed = parse(line.substr(6));
-    const Json item(parsed);
+    if (!item) return;
     const std::string type = item["type"].text();
     if (type == "session") return restore(item);
     if (type == "ended") throw Error("the daemon has ended the stream: " + item["reason"].text());
@@ -412,7 +429,9 @@ void Session::take(std::string_view line) {
     const std::shared_ptr<Part> part = found->second.part;
     lock.unlock();
     Lock part_lock(part->mutex);
-    const std::string failure = part->is_ended ? "" : part->take(type, item);
+    if (part->is_ended) return;
+    if (type == "batch") part->take_batch(item, entries);
+    const std::string failure = type == "batch" ? "" : part->take(type, item);
     if (type == "instances" || type == "keys") part->listed_in = stream_count_;
     part_lock.unlock();
     part->changed.notify_all();
@@ -428,6 +447,7 @@ void Session::restore(Json item) {
     check();
     if (stream != 0 || cut_.stop_requested()) throw Error("the stream has a second session");
     id_ = item["id"].text();
+    has_batches_ = item["has_batches"].flag();
     stream = ++stream_count_;
     is_unreachable = false;
     denial_.reset();

@@ -55,6 +55,7 @@ struct Part : Resource {
     virtual void accept(const std::string& /*answer*/) {}
     /// Returns a failure for the log, or nothing.
     virtual std::string take(const std::string& type, Json item) = 0;
+    virtual void take_batch(Json /*item*/, std::string_view /*entries*/) {}
     virtual void erase_saved_list() {}  ///< After a refusal. It runs without any mutex.
     virtual void mark_saved_list() {}   ///< While the daemon is away. It runs without any mutex.
 
@@ -78,6 +79,7 @@ struct Session : Resource {
     void close(const Limit& limit) override;
     void ready(const Deadline& deadline);
     void add(const std::shared_ptr<Part>& part, const Limit& limit);
+    void add_publisher(const std::shared_ptr<Resource>& publisher);  ///< `close` closes it first.
     void start(const Deadline& deadline);  ///< Waits as `add` does, and throws a denial.
     /// Returns the part with this key, or adds that of `make`. `unshare` must follow.
     std::shared_ptr<Part> share(const std::string& key,
@@ -132,12 +134,15 @@ private:
     void for_lookups(Lock& lock, const std::vector<std::uint64_t>& of, void (Part::*action)());
     void drop(const std::exception& error);
 
+    Limit close_publishers(Limit limit);  ///< Returns what is left of the limit.
     void write();
     void read();
-    void take(std::string_view line);
+    void take(Json item, std::string_view entries);
     void restore(Json item);
 
     std::string id_;
+    bool has_batches_ = false;
+    std::vector<std::weak_ptr<Resource>> publishers_;
     std::uint64_t part_count_ = 0, ticket_count_ = 0;
     std::map<std::uint64_t, Slot> slots_;
     std::map<std::uint64_t, std::uint64_t> queue_;  ///< Names by ticket, until they are answered.

@@ -72,6 +72,16 @@ struct [[nodiscard]] Subscription : Handle {
     Subscription within(const WaitLimit& limit) const { return {view(limit)}; }
 };
 
+/// Publishes many events in order, from a buffer of 1 MiB. Closing it sends the rest. The client's
+/// timeout bounds each of its requests; only `within` bounds a whole call.
+struct [[nodiscard]] Publisher : Handle {
+    /// Appends the event to the buffer, and waits while that is full.
+    void publish(std::string_view topic, std::string_view payload);
+    /// Waits for all earlier events, and throws PublishFailed. It also works after `close`.
+    void flush();
+    Publisher within(const WaitLimit& limit) const { return {view(limit)}; }
+};
+
 /// A listed instance. If it is closed while an exception unwinds the stack, it counts as crashed.
 struct [[nodiscard]] Registration : Handle {
     void report(Health status, const std::string& output = "");
@@ -152,6 +162,8 @@ struct Client : Handle {
     /// Returns the id of the event. Subscribers get the events with the ids in `after` first.
     std::string publish(const std::string& topic, std::string_view payload,
                         const Strings& after = {});
+    /// For many events, this is much faster than `publish`.
+    Publisher publisher();
     Subscription subscribe(const Filter& filter = {});
     Registration register_service(const Service& service);
     Lookup lookup(const std::string& name, const Strings& tags = {});

@@ -56,6 +56,22 @@ struct NoInstance : Error {
     using Error::Error;
 };
 
+/// Events of a Publisher that have failed for one cause. It numbers its events from 0.
+struct PublishFailure {
+    std::uint64_t first = 0, last = 0;
+    std::string cause{};
+    bool was_sent = false;  ///< They may have been published.
+    int status = 0;         ///< This and `field` are set if the daemon has refused them.
+    std::string field{};
+};
+
+/// Has all failures of a Publisher since its last flush, in order.
+struct PublishFailed : Error {
+    PublishFailed(const std::string& why, std::vector<PublishFailure> all)
+        : Error(why), failures(std::move(all)) {}
+    std::vector<PublishFailure> failures;
+};
+
 /// What is empty comes from GRAPEVINE_URL, GRAPEVINE_TOKEN and so on, or from the daemon's files.
 struct Options {
     std::string overlay{}, url{}, token{}, token_file{};
