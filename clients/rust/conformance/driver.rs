@@ -49,6 +49,12 @@ impl<'a> Line<'a> {
         once.repeat(self.0["repeat"].as_u64().unwrap_or(1) as usize)
     }
 
+    fn numbers(&self) -> impl Iterator<Item = String> {
+        let size = self.number("size");
+        let all = (self.number("first")..=self.number("last")).map(|number| number.to_string());
+        all.map(move |digits| "0".repeat(size - digits.len()) + &digits)
+    }
+
     fn keys(&self) -> impl Iterator<Item = &'a str> {
         self.0.as_object().unwrap().keys().map(String::as_str)
     }
@@ -58,6 +64,7 @@ enum Part {
     Subscription(Subscription),
     Registration(Registration),
     Lookup(Lookup),
+    Publisher(grapevine::Publisher),
     Handler(Handler),
     Keys(grapevine::FollowedKeys),
 }
@@ -135,7 +142,7 @@ impl Driver {
                     .push(process::Command::new(words[0]).args(&words[1..]).spawn().unwrap());
                 return Ok(json!(self.children.last().map(process::Child::id)));
             }
-            "subscribe" | "register" | "lookup" | "serve" | "follow" => {
+            "subscribe" | "register" | "lookup" | "serve" | "follow" | "publisher" => {
                 let part = make(self.client.as_ref().unwrap(), line)?;
                 self.replaced.extend(self.parts.insert(line.text("part").into(), part));
             }
@@ -147,6 +154,7 @@ impl Driver {
                 Part::Registration(part) => return on_registration(part, verb, line),
                 Part::Lookup(part) => return on_lookup(part, verb, line),
                 Part::Keys(part) => return on_keys(part, verb, line),
+                Part::Publisher(part) => return on_publisher(part, verb, line),
                 Part::Handler(part) => part.close(),
             },
         }
@@ -172,6 +180,7 @@ fn make(client: &Client, line: &Line) -> Result<Part> {
         "register" => Part::Registration(client.register(service(line)?)?),
         "lookup" => Part::Lookup(client.lookup(line.text("name"), &line.texts("tags"))?),
         "follow" => Part::Keys(client.follow(line.text("prefix"))?),
+        "publisher" => Part::Publisher(client.publisher()?),
         _ => Part::Handler(client.serve(line.text("name"), echo)?),
     })
 }
@@ -247,6 +256,10 @@ fn request(client: &Client, line: &Line) -> Result<Value> {
         "members" => {
             sorted(client.members()?.iter().map(|it| format!("{} {}", it.name, it.status)))
         }
+        "publish_numbers" => {
+            let ids = line.numbers().map(|each| client.publish(line.text("topic"), each));
+            json!(ids.collect::<Result<BTreeSet<_>>>()?.len())
+        }
         "lookup_each" => {
             let picks =
                 |_| Ok(usize::from(client.lookup(line.text("name"), &[])?.pick().is_some()));
@@ -272,6 +285,24 @@ fn request(client: &Client, line: &Line) -> Result<Value> {
         }
         verb => panic!("unknown verb {verb}"),
     })
+}
+
+fn on_publisher(part: &grapevine::Publisher, verb: &str, line: &Line) -> Result<Value> {
+    let topic = line.text("topic");
+    let result = match verb {
+        "send" => part.publish(topic, line.payload()),
+        "send_numbers" => line.numbers().try_for_each(|each| part.publish(topic, each)),
+        "flush" => part.flush(),
+        "close" => part.close(),
+        _ => panic!("unknown verb {verb}"),
+    };
+    match result {
+        Err(Error::PublishFailed(all)) => Ok(all
+            .iter()
+            .map(|it| format!("{}-{} error: {}", it.first, it.last, describe_error(&it.error)))
+            .collect()),
+        other => other.map(|()| json!([])),
+    }
 }
 
 fn on_subscription(part: &Subscription, verb: &str, line: &Line) -> Result<Value> {

@@ -1,5 +1,6 @@
 use crate::deadline::Deadline;
 use crate::http::{call, escape, Http};
+use crate::publisher::Publishers;
 use crate::values::{base64, record, Entry, Member};
 use crate::{builders::ceil_ms, session::Session, Error, Options, Result};
 use serde::{de::DeserializeOwned, Deserialize, Serialize};
@@ -7,14 +8,14 @@ use serde_json::{json, Value};
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 /// Uses one overlay of the daemon of this host. Its clones share the connections. These end with
-/// the last clone, subscription, registration, lookup or handler.
+/// the last clone, publisher, subscription, registration, lookup or handler.
 #[derive(Clone)]
 pub struct Client {
     owner: Arc<Owner>,
     timeout: Option<Duration>,
 }
 
-struct Owner(Arc<Session>);
+struct Owner(Arc<Session>, Publishers);
 
 impl Drop for Owner {
     fn drop(&mut self) {
@@ -32,7 +33,7 @@ impl Client {
     /// Fails only for wrong options: the daemon need not run yet.
     pub fn new(options: Options) -> Result<Self> {
         let session = Session::new(Arc::new(Http::new(options.complete()?)));
-        Ok(Self { owner: Arc::new(Owner(Arc::new(session))), timeout: None })
+        Ok(Self { owner: Arc::new(Owner(Arc::new(session), Publishers::default())), timeout: None })
     }
 
     /// A clone with another timeout for each call, also for the calls of what it returns.
@@ -41,10 +42,12 @@ impl Client {
         Self { owner: self.owner.clone(), timeout: Some(timeout) }
     }
 
-    /// Deregisters its instances, ends all else that it and its clones have made, and wakes all
-    /// calls that wait.
+    /// Flushes its publishers, deregisters its instances, ends all else that it and its clones have
+    /// made, and wakes all calls that wait.
     pub fn close(&self) {
-        self.session().close(self.deadline());
+        let last = Deadline::after(self.chosen_timeout());
+        self.publishers().close(last);
+        self.session().close(self.deadline().min(last));
     }
 
     /// Waits until the daemon has all registrations and subscriptions of this client.
@@ -152,6 +155,15 @@ impl Client {
 
     pub(crate) fn session(&self) -> &Arc<Session> {
         &self.owner.0
+    }
+
+    pub(crate) fn publishers(&self) -> &Publishers {
+        &self.owner.1
+    }
+
+    /// For a wait that only `within` bounds.
+    pub(crate) fn chosen_timeout(&self) -> Duration {
+        self.timeout.unwrap_or(Duration::MAX)
     }
 
     pub(crate) fn deadline(&self) -> Deadline {

@@ -179,17 +179,23 @@ impl Connection {
     }
 
     /// Sends a request, reads the head of the answer, and returns its status.
-    pub fn send(&mut self, method: &str, path: &str, body: &Option<String>) -> Fallible<u16> {
-        let ((host, prefix), body) = (split_url(&self.endpoint.url), body.as_deref().unwrap_or(""));
+    pub fn send(
+        &mut self,
+        method: &str,
+        path: &str,
+        media_type: &str,
+        body: &[u8],
+    ) -> Fallible<u16> {
+        let (host, prefix) = split_url(&self.endpoint.url);
         let login =
             self.endpoint.token.as_ref().map(|it| format!("Authorization: Bearer {}\r\n", it.text));
         let (login, length) = (login.unwrap_or_default(), body.len());
         let request = format!(
             "{method} {prefix}{path} HTTP/1.1\r\nHost: {host}\r\nAccept: application/json\r\n\
-             {login}Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}"
+             {login}Content-Type: {media_type}\r\nContent-Length: {length}\r\n\r\n"
         );
         (self.used_at, self.headers) = (Instant::now(), HashMap::new());
-        self.stream.get_mut().write_all(request.as_bytes())?;
+        self.stream.get_mut().write_all(&[request.as_bytes(), body].concat())?;
         let (head, mut headers) = (self.head()?, [httparse::EMPTY_HEADER; HEADERS_MAX]);
         let mut answer = httparse::Response::new(&mut headers);
         answer.parse(head.as_bytes())?;

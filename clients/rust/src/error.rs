@@ -17,6 +17,30 @@ pub enum Error {
     Invalid(String),
     /// The list of the service with this name is current, and empty.
     NoInstance(String),
+    /// All failures of a publisher since its last flush, in order.
+    PublishFailed(Vec<PublishFailure>),
+}
+
+/// Events of a publisher that have failed for one cause. It numbers its events from 0.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PublishFailure {
+    pub first: u64,
+    pub last: u64,
+    pub error: Error,
+}
+
+impl PublishFailure {
+    /// Whether they may have been published.
+    pub fn was_sent(&self) -> bool {
+        matches!(self.error, Error::Unavailable { was_sent: true, .. })
+    }
+}
+
+impl fmt::Display for PublishFailure {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        let verb = if self.was_sent() { "may not have been" } else { "were not" };
+        write!(out, "the events {} to {} {verb} published: {}", self.first, self.last, self.error)
+    }
 }
 
 /// How a call by name has failed. In an attempt, `?` gives `Other`.
@@ -86,6 +110,7 @@ impl fmt::Display for Error {
             Self::NoInstance(name) => {
                 write!(out, "'{name}' has no instance; see 'grapevine status'")
             }
+            Self::PublishFailed(all) => all.first().map_or(Ok(()), |first| first.fmt(out)),
             Self::Closed => out.write_str("it is closed"),
         }
     }

@@ -6,6 +6,7 @@ use crate::error::{unavailable, Error, Refusal, Result};
 use crate::monitor::{lock, spawn, Monitor};
 use crate::options::{is_word, Endpoint, Options};
 use serde_json::Value;
+use std::borrow::Cow;
 use std::io::{self, ErrorKind, Read};
 use std::net::{Shutdown, TcpStream};
 use std::sync::{Arc, Mutex, Weak};
@@ -16,6 +17,8 @@ const CONNECTING_MAX: usize = 64; // At the limit, a request waits as for a daem
 
 /// The daemon does not know whether it has made the change.
 pub const UNKNOWN_OUTCOME: u16 = 504;
+
+pub const JSON: &str = "application/json";
 
 pub struct Http {
     pub timeout: Duration,
@@ -35,13 +38,25 @@ struct Pool {
 pub struct Call<'a> {
     method: &'a str,
     path: &'a str,
-    body: Option<String>,
+    media_type: &'a str,
+    body: Cow<'a, [u8]>,
+    waits_if_busy: bool,
     deadline: Deadline,
 }
 
 pub fn call<'a>(method: &'a str, path: &'a str, body: Value, deadline: Deadline) -> Call<'a> {
-    let body = (!body.is_null()).then(|| body.to_string());
-    Call { method, path, body, deadline }
+    let body = if body.is_null() { Vec::new() } else { body.to_string().into_bytes() };
+    Call { method, path, media_type: JSON, body: body.into(), waits_if_busy: true, deadline }
+}
+
+/// A request of a publisher, which has its own rule for the status 429.
+pub fn publication<'a>(
+    path: &'a str,
+    media_type: &'a str,
+    body: &'a [u8],
+    deadline: Deadline,
+) -> Call<'a> {
+    Call { method: "POST", path, media_type, body: body.into(), waits_if_busy: false, deadline }
 }
 
 pub fn escape(text: &str) -> String {
@@ -73,6 +88,9 @@ impl Http {
             let (result, mut pause) = (self.once(call), pause_after(failures));
             match &result {
                 Err(Error::Unavailable { was_sent, .. }) if !was_sent || call.method == "GET" => {}
+                Err(Error::Refused(no)) if no.status == 429 && !call.waits_if_busy => {
+                    return result
+                }
                 Err(Error::Refused(no)) if matches!(no.status, 429 | 503) => {
                     pause = pause.max(no.retry_after)
                 }
@@ -112,7 +130,7 @@ impl Http {
             return Err(unavailable("the time was over before the request was sent"));
         }
         connection.set_deadline(call.deadline);
-        let sent = connection.send(call.method, &path, &call.body);
+        let sent = connection.send(call.method, &path, call.media_type, &call.body);
         let status = sent.map_err(|error| no_answer(call, &*error))?;
         if status < 300 {
             return Ok(connection);

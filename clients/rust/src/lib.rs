@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 mod balancer;
+mod batch;
 mod builders;
 mod client;
 mod connection;
@@ -16,8 +17,10 @@ mod link;
 mod lookup;
 mod monitor;
 mod options;
+mod outbox;
 mod part;
 mod port_owner;
+mod publisher;
 mod queries;
 mod registration;
 mod saved_list;
@@ -28,10 +31,11 @@ mod values;
 
 pub use builders::{Check, Filter, Service};
 pub use client::Client;
-pub use error::{CallError, Error, Refusal, Result};
+pub use error::{CallError, Error, PublishFailure, Refusal, Result};
 pub use keys::FollowedKeys;
 pub use lookup::Lookup;
 pub use options::Options;
+pub use publisher::Publisher;
 pub use queries::{Answer, Handler, Query, QueryResult, Reply};
 pub use registration::{DrainResult, Health, Reader, Registration};
 pub use subscription::Subscription;

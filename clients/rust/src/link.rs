@@ -33,6 +33,7 @@ pub struct Link {
 pub struct Stream {
     pub id: String,
     pub socket: Weak<TcpStream>,
+    pub has_batches: bool,
     pub heartbeat: Duration,
     pub heard_at: Instant,
 }
@@ -59,6 +60,7 @@ pub struct SharedLookup {
 
 pub struct Job {
     pub session: String,
+    pub has_batches: bool,
     pub name: u64,
     pub ticket: u64,
     pub request: Request,
@@ -200,7 +202,8 @@ impl Link {
         if request.is_none() {
             self.finish(ticket);
         }
-        Some(Job { session: self.stream.as_ref()?.id.clone(), name, ticket, request: request? })
+        let Stream { ref id, has_batches, .. } = *self.stream.as_ref()?;
+        Some(Job { session: id.clone(), has_batches, name, ticket, request: request? })
     }
 
     pub fn finish(&mut self, ticket: u64) {

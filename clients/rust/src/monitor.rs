@@ -42,7 +42,11 @@ impl<T> Monitor<T> {
 
     /// Also returns after the timeout.
     pub fn wait(&self, timeout: Duration, is_done: impl Fn(&T) -> bool) -> MutexGuard<'_, T> {
-        let result = self.changed.wait_timeout_while(self.lock(), timeout, |state| !is_done(state));
+        let state = self.lock();
+        if is_done(&state) {
+            return state; // It saves reading the clock for each event.
+        }
+        let result = self.changed.wait_timeout_while(state, timeout, |state| !is_done(state));
         result.unwrap_or_else(PoisonError::into_inner).0
     }
 }

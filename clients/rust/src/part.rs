@@ -1,5 +1,6 @@
 //! What a session carries: subscriptions, registrations, lookups and handlers.
 
+use crate::batch::ReceivedBatch;
 use crate::{deadline::Deadline, monitor::Monitor, session::IfAway, Client, Error, Result};
 use serde_json::Value;
 use std::sync::{Arc, MutexGuard};
@@ -15,6 +16,7 @@ pub trait Kind: Send + 'static {
     /// An attempt to open the stream has failed without a refusal.
     fn unreachable(&self) {}
     fn take(&mut self, item: &Value) -> Result<()>;
+    fn take_batch(&mut self, _batch: ReceivedBatch) {}
     /// For the log, after `take`.
     fn warning(&self) -> Option<String> {
         None

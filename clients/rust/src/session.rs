@@ -1,6 +1,7 @@
 //! The one stream of a client. One thread reads it, and another sends the requests about its parts.
 //! Callers only wait for these threads, so they can give up without harm.
 
+use crate::batch::ReceivedBatch;
 use crate::connection::read_line;
 use crate::deadline::Deadline;
 use crate::error::{unavailable, Error, Result};
@@ -8,10 +9,11 @@ use crate::http::{call, cut, escape, no_answer, pause_after, Http, UNKNOWN_OUTCO
 use crate::link::{Job, Link, Request, Stream};
 use crate::monitor::{lock, spawn, Monitor};
 use serde_json::Value;
+use std::io::{self, BufReader, ErrorKind, Read};
 use std::sync::{Arc, Mutex, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
-use std::{io::BufReader, mem, net::TcpStream};
+use std::{mem, net::TcpStream};
 
 const SILENCE_MAX: Duration = Duration::from_secs(45); // Then the stream counts as lost.
 const OLD_HEARTBEAT: Duration = Duration::from_secs(15); // Of a daemon that does not state its own.
@@ -113,8 +115,11 @@ impl Session {
         self.http.once(&call(method, path, body, Deadline::after(SILENCE_MAX)))
     }
 
-    fn put(&self, Job { session, name, .. }: &Job, route: &str, body: &Value) -> Result<()> {
-        let result = self.send("PUT", &format!("sessions/{session}/{route}/{name}"), body.clone());
+    fn put(&self, job: &Job, route: &str, body: &Value) -> Result<()> {
+        let Job { session, name, .. } = job;
+        let query = if job.has_batches && route == "subscriptions" { "?batches=1" } else { "" };
+        let result =
+            self.send("PUT", &format!("sessions/{session}/{route}/{name}{query}"), body.clone());
         let mut link = self.link.lock();
         match (result, link.part(*name)) {
             (Ok(answer), Some(part)) => part.lock().kind.accepted(body, &answer),
@@ -206,6 +211,13 @@ impl Session {
                     "the daemon ended the stream: {}",
                     item["reason"]
                 )));
+            } else if item["type"] == "batch" {
+                let bytes =
+                    read_entries(&mut lines, &item).map_err(|it| no_answer(&opening, &it))?;
+                if let Some(part) = part {
+                    let batch = ReceivedBatch::new(&item, bytes)?;
+                    part.update(|part| part.kind.take_batch(batch));
+                }
             } else if let Some(part) = part {
                 let warning = part.update(|part| {
                     part.is_attached &= item["type"] != "paused";
@@ -223,10 +235,17 @@ impl Session {
         let id = escape(item["id"].as_str().ok_or_else(|| unavailable("the session has no id"))?);
         let stated = item["heartbeat_ms"].as_u64().map(Duration::from_millis);
         let heartbeat = stated.unwrap_or(OLD_HEARTBEAT).min(SILENCE_MAX);
-        let stream = Some(Stream { id: id.clone(), socket, heartbeat, heard_at: Instant::now() });
+        let (has_batches, heard_at) = (item["has_batches"] == true, Instant::now());
+        let stream = Some(Stream { id: id.clone(), socket, has_batches, heartbeat, heard_at });
         let done = self.link.update(|link| (!link.is_closed).then(|| link.set_stream(stream)));
         done.map(|()| id).ok_or(Error::Closed)
     }
+}
+
+fn read_entries(from: &mut impl Read, batch: &Value) -> io::Result<Vec<u8>> {
+    let size = batch["bytes"].as_u64().filter(|size| *size <= LINE_BYTES_MAX);
+    let mut bytes = vec![0; size.ok_or(ErrorKind::InvalidData)? as usize];
+    from.read_exact(&mut bytes).map(|()| bytes)
 }
 
 /// A route that an older daemon lacks ends only the part.

@@ -1,8 +1,10 @@
+use crate::batch::ReceivedBatch;
 use crate::part::{until_closed, Handle, Kind};
 use crate::{Client, Filter, Item, Result};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use std::collections::{BTreeMap, VecDeque};
+use std::mem;
 use std::time::{Duration, Instant};
 
 const DELIVERED: [&str; 8] =
@@ -13,11 +15,16 @@ const DELIVERED: [&str; 8] =
 #[must_use = "dropping it ends the subscription"]
 pub struct Subscription(Handle<Queue>);
 
+enum Unread {
+    /// With its cursor, and whether that is whole.
+    Single(Option<Item>, String, bool),
+    Batch(ReceivedBatch),
+}
+
 #[derive(Default)]
 struct Queue {
     filter: Value,
-    /// Each with its cursor, and whether that is whole. The daemon limits their size.
-    unread: VecDeque<(Option<Item>, String, bool)>,
+    unread: VecDeque<Unread>,           // The daemon limits their size.
     position: BTreeMap<String, String>, // The entries of the cursor, by their keys.
 }
 
@@ -28,12 +35,26 @@ impl Queue {
         }
     }
 
-    fn cursor(&self) -> String {
+    fn cursor(&mut self) -> String {
+        if let Some(Unread::Batch(begun)) = self.unread.front() {
+            self.pass(&begun.cursor());
+        }
+        self.passed()
+    }
+
+    fn passed(&self) -> String {
         self.position.values().cloned().collect::<Vec<_>>().join(",")
     }
 
     fn pop(&mut self) -> Option<Item> {
-        let (item, cursor, is_whole) = self.unread.pop_front()?;
+        let (item, cursor, is_whole) = match self.unread.front_mut()? {
+            Unread::Single(item, cursor, is_whole) => (item.take(), mem::take(cursor), *is_whole),
+            Unread::Batch(batch) => match batch.take().map(Item::Event) {
+                item if batch.is_finished() => (item, batch.cursor(), false),
+                item => return item,
+            },
+        };
+        self.unread.pop_front();
         if is_whole {
             self.position.clear();
         }
@@ -46,7 +67,7 @@ impl Kind for Queue {
     fn body(&self) -> Option<Value> {
         let mut body = self.unread.is_empty().then(|| self.filter.clone())?;
         if !self.position.is_empty() {
-            body["cursor"] = json!(self.cursor());
+            body["cursor"] = json!(self.passed());
             body.as_object_mut()?.remove("from");
         }
         Some(body)
@@ -63,8 +84,13 @@ impl Kind for Queue {
     fn take(&mut self, wire: &Value) -> Result<()> {
         let [kind, cursor] = ["type", "cursor"].map(|key| wire[key].as_str().unwrap_or_default());
         let item = DELIVERED.contains(&kind).then(|| Item::deserialize(wire)).transpose()?;
-        self.unread.push_back((item, cursor.into(), matches!(kind, "position" | "paused")));
+        let is_whole = matches!(kind, "position" | "paused");
+        self.unread.push_back(Unread::Single(item, cursor.into(), is_whole));
         Ok(())
+    }
+
+    fn take_batch(&mut self, batch: ReceivedBatch) {
+        self.unread.push_back(Unread::Batch(batch));
     }
 }
 
