@@ -19,6 +19,10 @@ class Driver
   def spawn(command:) = Process.spawn(*command, close_others: false)
   def request(method:, path:, body: nil) = @client.request(method, path, body)
   def publish(topic:, payload:, **given) = @client.publish(topic, payload, **given)
+  def publish_numbers(topic:, **all) = numbers(**all).map { @client.publish(topic, _1) }.uniq.size
+  def publisher(part:) = @parts[part] = @client.publisher
+  def send(part:, topic:, payload:) = @parts[part].publish(topic, payload)
+  def send_numbers(part:, topic:, **all) = numbers(**all).count { @parts[part].publish(topic, _1) }
   def members = @client.members.map { |member| "#{member.name} #{member.status}" }.sort
   def record(member: nil) = @client.record(member)
   def set_record(key:, value:) = @client.set_record(key, value)
@@ -55,6 +59,13 @@ class Driver
   def failed(part:, id:) = @parts[part].failed(@parts[part].instances.find { _1.id == id })
   def lookup_each(name:, count:) = count.times.count { @client.lookup(name).pick }
   def call(part:, count: 1, **given) = Array.new(count) { call_once(@parts[part], **given) }.last
+
+  def flush(part:)
+    @parts[part].flush
+    []
+  rescue PublishFailed => e
+    e.failures.map { "#{_1.first}-#{_1.last} #{error_text(_1.error)}" }
+  end
 
   def group_start(size:)
     @group = TestGroup.new(size)
@@ -126,6 +137,7 @@ class Driver
     { result:, attempts: tried.size, instances: tried.uniq.size }
   end
 
+  def numbers(first:, last:, size:) = (first..last).map { _1.to_s.rjust(size, '0') }
   def latin(bytes) = bytes.encode('UTF-8', 'ISO-8859-1')
 
   def describe(value)
@@ -153,17 +165,21 @@ def in_seconds(given)
   end
 end
 
+def error_text(error)
+  case error
+  in Grapevine::Refused then "error: refused #{error.status} #{error.field}".strip
+  in Grapevine::Unavailable then error.sent? ? 'error: unknown outcome' : 'error: unavailable'
+  in Grapevine::Closed then 'error: closed'
+  end
+end
+
 def answer(driver, line)
   given = in_seconds(JSON.parse(line, symbolize_names: true))
   given[:checks] &&= given[:checks].map { |check| in_seconds(check) }
   given[:payload] &&= given[:payload].encode('ISO-8859-1').b * (given.delete(:repeat) || 1)
   driver.public_send(given.delete(:do), **given)
-rescue Grapevine::Refused => e
-  "error: refused #{e.status} #{e.field}".strip
-rescue Grapevine::Unavailable => e
-  e.sent? ? 'error: unknown outcome' : 'error: unavailable'
-rescue Grapevine::Closed
-  'error: closed'
+rescue Grapevine::Refused, Grapevine::Unavailable, Grapevine::Closed => e
+  error_text(e)
 rescue ArgumentError => e
   warn e.full_message
   'error: invalid'

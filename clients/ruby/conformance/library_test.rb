@@ -242,6 +242,35 @@ class LibraryTest < Minitest::Test
     assert second.wait
   end
 
+  def test_a_forked_publisher_sends_nothing_twice
+    events = @other.ready.subscribe('bulk')
+    @client.publisher do |publisher|
+      assert_raises(ArgumentError) { publisher.publish('t' * 129) }
+      publisher.publish('bulk', 'parent')
+      with_child(-> { publisher.publish('bulk', 'child').flush }) { publisher.flush }
+    end
+    assert_equal %w[parent child], events.first(2).map(&:text)
+  end
+
+  def test_the_end_of_a_program_flushes_its_publisher
+    events = @other.ready.subscribe('last')
+    program = 'Grapevine::Client.new.publisher.publish("last", "word")'
+    assert system({ 'GRAPEVINE_STATE' => GROUP.states.first }, 'ruby', '-rgrapevine', '-e', program)
+    assert_equal 'word', events.first.text
+  end
+
+  def test_an_outbox_is_bounded
+    { 'x' * 64 => 1024, 'x' * 1024 => 128 }.each do |entry, first_batch|
+      outbox = Grapevine.const_get(:Outbox).new
+      outbox.add(entry) while outbox.fits?(entry)
+      assert_equal [1 << 20, first_batch], [outbox.added_count * entry.size, outbox.take.size]
+    end
+    outbox = Grapevine.const_get(:Outbox).new
+    0.step(2048, 2) { outbox.add_failure(Grapevine::PublishFailure.new(first: _1, last: _1)) }
+    failure = outbox.take_failures.last
+    assert_equal [2046, 2048, true], [failure.first, failure.last, failure.sent?]
+  end
+
   def test_a_failure_counts_for_ten_seconds_or_until_the_instance_has_left
     balancer = Grapevine.const_get(:Balancer).new
     both = %w[a b].to_h { |id| ["/#{id}", Grapevine::Instance.new(id:, weight: 1)] }

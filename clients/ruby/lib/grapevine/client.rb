@@ -15,8 +15,8 @@ module Grapevine
       @session = Session.new(@http)
     end
 
-    # Deregisters its instances, and ends its subscriptions, lookups and handlers. With the
-    # exception that has ended the application's work, the instances count as crashed.
+    # Flushes its publishers, deregisters its instances, and ends all else that it has opened. With
+    # the exception that has ended the application's work, the instances count as crashed.
     def close(error = nil) = tap { @session.close(error) }
 
     # Waits until the daemon has all registrations and subscriptions of this client.
@@ -39,6 +39,10 @@ module Grapevine
       body = { topic:, payload_base64: Support.base64(payload), after: Array(after) }
       @http.request('POST', 'events', body, deadline:)['id']
     end
+
+    # Returns a Publisher, which is much faster for many events. With a block it yields and closes
+    # that.
+    def publisher(&block) = Support.scoped(@session.add_publisher(Publisher.new(@session)), &block)
 
     # Follows patterns of topics, members, records, prefixes of keys, and services; if nothing is
     # named, all events. Returns a Subscription. With a block it yields each item with the

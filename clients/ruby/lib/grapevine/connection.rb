@@ -33,11 +33,11 @@ module Grapevine
     end
 
     # Sends a request, and returns the status of the answer.
-    def request(method, path, body)
+    def request(method, path, body, media_type)
       uri = endpoint.uri
       head = ["#{method} #{uri&.path}#{path} HTTP/1.1",
               "Host: #{uri ? "#{uri.host}:#{uri.port}" : 'localhost'}",
-              'Accept: application/json', 'Content-Type: application/json',
+              'Accept: application/json', "Content-Type: #{media_type}",
               "Content-Length: #{body.bytesize}"]
       head << "Authorization: Bearer #{endpoint.token}" if endpoint.token
       write("#{head.join("\r\n")}\r\n\r\n".b << body.b)

@@ -9,6 +9,8 @@ module Grapevine
     ANSWER_SECONDS = 0.1 # A repetition with less time would only make its outcome unknown.
     UNKNOWN_OUTCOME = 504 # The daemon does not know whether it has made the change.
 
+    Binary = Struct.new(:bytes) # A body that is not sent as JSON.
+
     attr_reader :timeout
 
     def initialize(timeout: 30, logger: nil, **options)
@@ -34,13 +36,14 @@ module Grapevine
     def identity = @discovery.identity
 
     # Repeats the request until the deadline, while that cannot repeat its effect.
-    def request(method, path, body = nil, deadline: self.deadline)
+    def request(method, path, body = nil, deadline: self.deadline, waits_if_busy: true)
       has_new_token = false
       (0..).each do |failures|
         return once(method, path, body, deadline:)
       rescue Unavailable, Refused => e
         status = e.status if e.is_a?(Refused)
         raise Unavailable.new(e.message, sent: true) if status == UNKNOWN_OUTCOME
+        raise if status == 429 && !waits_if_busy
 
         reset if status.nil? || status == 401
         raise unless repeatable?(e, method) || (status == 401 && !has_new_token)
@@ -60,13 +63,13 @@ module Grapevine
 
     # Yields the connection after the head of a good answer. The block must read the body.
     def exchange(method, path, body = nil, deadline: self.deadline, for_session: false)
-      content = body.nil? ? '' : Support.json(body)
+      content, media_type = encode(body)
       path = "#{overlay_path(deadline)}/#{path}" unless path.start_with?('/')
       connection = check_out(for_session)
       connection.deadline = deadline
       connection.open(@discovery) unless connection.open?
       sent = true
-      status = connection.request(method, path, content)
+      status = connection.request(method, path, content, media_type)
       result = status < 300 ? yield(connection) : refusal_of(status, connection)
       is_complete = true
       status < 300 ? result : raise(result)
@@ -119,6 +122,12 @@ module Grapevine
     def log_once(subject, message) = @logged.add?(subject) && log(message)
 
     private
+
+    def encode(body)
+      return [body.bytes, 'application/octet-stream'] if body.is_a?(Binary)
+
+      [body.nil? ? '' : Support.json(body), 'application/json']
+    end
 
     def repeatable?(error, method)
       return [429, 503].include?(error.status) if error.is_a?(Refused)

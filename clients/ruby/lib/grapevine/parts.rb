@@ -129,7 +129,12 @@ module Grapevine
     end
 
     # The position after the last item that you have got. Store it to continue there.
-    def cursor = locked { @position.values.join(',') }
+    def cursor
+      locked do
+        advance(@unread.dig(0, :batch)&.cursor)
+        @position.values.join(',')
+      end
+    end
 
     # The next item, or nil after the timeout. Raises Closed when the subscription is closed.
     def pop(timeout: nil)
@@ -179,13 +184,27 @@ module Grapevine
 
     def poll
       while unread?
-        data = @unread.shift
-        @position.clear if %w[position paused].include?(data['type'])
-        link.is_outdated = true if data['type'] == 'paused'
-        advance(data['cursor'])
-        item = read(data)
+        batch = @unread.first[:batch]
+        item = batch ? take_from(batch) : take_single
         return item if item
       end
+    end
+
+    def take_from(batch)
+      event = batch.take
+      if batch.finished?
+        advance(batch.cursor)
+        @unread.shift
+      end
+      event
+    end
+
+    def take_single
+      data = @unread.shift
+      @position.clear if %w[position paused].include?(data['type'])
+      link.is_outdated = true if data['type'] == 'paused'
+      advance(data['cursor'])
+      read(data)
     end
 
     def advance(cursor) = cursor&.split(',') { |entry| @position[entry[/\A[^:]*/]] = entry }

@@ -21,6 +21,7 @@ module Grapevine
       @http = http
       @parts = {} # By name, also closed ones until they are deleted. Replaced, never changed.
       @shared = {} # Open lists, by their keys.
+      @publishers = [] # Replaced, never changed.
       @part_count = @queued_count = 0
       start_afresh
       Hooks::SESSIONS[self] = self
@@ -28,6 +29,7 @@ module Grapevine
 
     def reset_in_child
       http.start_afresh
+      @publishers.each(&:start_afresh)
       start_afresh
       @parts = @parts.select { |_, part| part.continue_in_child }
     end
@@ -87,6 +89,17 @@ module Grapevine
       finish(part) unless added # The caller does not get it, and so cannot close it.
     end
 
+    def add_publisher(publisher)
+      Hooks.deregister_at_exit
+      change do
+        http.check_open
+        @publishers += [publisher]
+      end
+      publisher
+    end
+
+    def remove_publisher(publisher) = change { @publishers -= [publisher] }
+
     # Needs the lock. Returns the open part with this key, or adds the result of the block.
     def share(key) = @shared[key] ||= yield.tap { |part| insert(part) }
 
@@ -128,21 +141,20 @@ module Grapevine
 
     def remove(part, error) = wait_for_deletions([part], finish_all([part], error))
 
-    # Deregisters all instances. The result waits for that.
+    # Deregisters all instances. The result waits for that, and for the publishers.
     def begin_exit(error)
       parts = @parts.values.grep(Registration)
       deadline = finish_all(parts, error)
-      -> { wait_for_deletions(parts, deadline) }
+      lambda do
+        wait_for_deletions(parts, deadline)
+        @publishers.each(&:wait_for_answers)
+      end
     end
 
     def close(error)
-      deadline = change do
-        http.close
-        finish_all(@parts.values, error).tap { drop(Closed.new('the client is closed')) unless id }
-      end
-      return unless wait_for_deletions(@parts.values, deadline)
-
-      @thread&.join(JOIN_SECONDS_MAX) unless Thread.current == @thread
+      @publishers.each(&:finish).each(&:wait_for_answers)
+    ensure
+      close_parts(error)
     end
 
     # The other public methods are for the Stream.
@@ -204,6 +216,16 @@ module Grapevine
       @due = {} # A queue of parts without duplicates, with rising numbers.
       @sending = nil # The number that has left the queue and has no answer yet.
       @id = @thread = @failure = @is_unreachable = @start_deadline = nil
+    end
+
+    def close_parts(error)
+      deadline = change do
+        http.close
+        finish_all(@parts.values, error).tap { drop(Closed.new('the client is closed')) unless id }
+      end
+      return unless wait_for_deletions(@parts.values, deadline)
+
+      @thread&.join(JOIN_SECONDS_MAX) unless Thread.current == @thread
     end
 
     def insert(part)

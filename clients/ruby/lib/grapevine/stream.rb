@@ -5,7 +5,6 @@ module Grapevine
   # Another sends the requests about parts in order.
   class Stream
     SILENCE_SECONDS_MAX = 45 # Three heartbeats of the oldest daemons.
-    LINE_BYTES_MAX = 64 << 20
 
     def initialize(session)
       @session = session
@@ -28,9 +27,7 @@ module Grapevine
       @writer = @writer_error = nil
       @http.reset
       @http.exchange('POST', 'sessions', for_session: true) do |connection|
-        each_line(connection) do |line|
-          dispatch(JSON.parse(line.byteslice(6..)), connection) if line.start_with?('data: ')
-        end
+        read_items(connection)
         raise EOFError, 'the connection was lost'
       end
     rescue StandardError => e
@@ -40,17 +37,13 @@ module Grapevine
       @session.shared_parts.each(&:mark_followed) if @session.unreachable?
     end
 
-    # A last line without its end was cut, and will come again.
-    def each_line(connection)
-      line = String.new
+    # A last item without its end was cut, and will come again.
+    def read_items(connection)
+      parser = ItemParser.new
       connection.read_body do |bytes|
-        bytes.each_line do |piece|
-          raise IOError, 'an item is too long' if (line << piece).bytesize > LINE_BYTES_MAX
-          next unless piece.end_with?("\n")
-
+        parser.consume(bytes) do |item|
           @session.fresh_until = Support.deadline(@fresh_seconds)
-          yield line
-          line = String.new
+          dispatch(item, connection) if item
         end
         connection.deadline = Support.deadline(SILENCE_SECONDS_MAX)
       end
@@ -60,6 +53,7 @@ module Grapevine
       case item['type']
       when 'session'
         @fresh_seconds = 3 * item.fetch('heartbeat_ms', 15_000) / 1000.0
+        @has_batches = item['has_batches']
         @session.restore(item['id'])
         @writer = Support.thread('grapevine parts') { write(connection) }
       when 'ended' then raise Unavailable, "the daemon has ended the stream: #{item['reason']}"
@@ -81,7 +75,8 @@ module Grapevine
     def put(part)
       return unless (body = part.claim)
 
-      answer = request('PUT', "#{part.route}/#{part.link.name}", body)
+      query = '?batches=1' if @has_batches && part.is_a?(Subscription)
+      answer = request('PUT', "#{part.route}/#{part.link.name}#{query}", body)
     rescue Refused => e
       raise if e.status >= 500 || ([401, 404, 429].include?(e.status) && e.field != 'path')
 

@@ -31,6 +31,16 @@ module Grapevine
     def sent? = @sent
   end
 
+  # Has each PublishFailure of a Publisher since its last flush, in order.
+  class PublishFailed < Error
+    attr_reader :failures
+
+    def initialize(failures)
+      @failures = failures
+      super(failures.first.to_s)
+    end
+  end
+
   # The daemon knows that the service has no available instance.
   class NoInstance < Error; end
 
@@ -122,8 +132,26 @@ module Grapevine
   # `missing` has the names of the members that should have answered, each with the reason.
   QueryResult = Value.define(:answers, :missing)
 
-  Event = Value.define(:id, :topic, :payload, :publisher, :sequence, :published_at_ms)
-               .include(Payload)
+  # Events of a Publisher that have failed for one cause. It numbers its events from 0.
+  PublishFailure = Value.define(:first, :last, :error) do
+    # Whether they may have been published.
+    def sent? = error.is_a?(Unavailable) && error.sent?
+
+    def to_s
+      verb = sent? ? 'may not have been' : 'were not'
+      "the events #{first} to #{last} #{verb} published: #{error.message}"
+    end
+  end
+
+  Event = Value.define(:id, :topic, :payload, :publisher, :sequence, :published_at_ms) do
+    include Payload
+
+    # For the events of a batch, because `new` looks up each field by its name.
+    def fill(*fields) # :nodoc:
+      @id, @topic, @payload, @publisher, @sequence, @published_at_ms = fields
+      freeze
+    end
+  end
   # The events `first` to `last` of this publisher are lost. Their topics are unknown.
   Gap = Value.define(:publisher, :first, :last)
   # Items may be missing here: read members, records and keys again if you keep a copy.
