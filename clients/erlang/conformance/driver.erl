@@ -55,6 +55,8 @@ obey('end', #{how := How}) ->
         <<"exit">> -> halt(1)
     end,
     timer:sleep(infinity);
+obey(publisher, #{part := Name}) ->
+    keep(Name, grapevine:publisher(get(client)));
 obey(Verb, #{part := Name} = Given) when
     Verb =:= subscribe; Verb =:= register; Verb =:= lookup; Verb =:= serve; Verb =:= follow
 ->
@@ -74,12 +76,21 @@ rename(Old, New, Map) ->
 payload(#{payload := Text} = Given) ->
     binary:copy(unicode:characters_to_binary(Text, utf8, latin1), maps:get(repeat, Given, 1)).
 
+numbers(#{first := First, last := Last, size := Size}) ->
+    [padded(Number, Size) || Number <- lists:seq(First, Last)].
+
+padded(Number, Size) ->
+    Digits = integer_to_binary(Number),
+    <<(binary:copy(<<"0">>, Size - byte_size(Digits)))/binary, Digits/binary>>.
+
 on_client(ready, Client, _) ->
     must(grapevine:ready(Client));
 on_client(request, Client, #{method := Method, path := Path} = Given) ->
     must(grapevine:request(Client, binary_to_atom(Method), Path, maps:get(body, Given, null)));
 on_client(publish, Client, #{topic := Topic} = Given) ->
     must(grapevine:publish(Client, Topic, payload(Given), maps:get('after', Given, [])));
+on_client(publish_numbers, Client, #{topic := Topic} = Given) ->
+    length(lists:usort([must(grapevine:publish(Client, Topic, Each)) || Each <- numbers(Given)]));
 on_client(members, Client, _) ->
     lists:sort([words([N, S]) || #{name := N, status := S} <- must(grapevine:members(Client))]);
 on_client(record, Client, #{member := Member}) ->
@@ -126,6 +137,19 @@ open(serve, Client, #{name := Name}) -> grapevine:serve(Client, Name, fun echo/1
 echo(#{payload := <<"fail">>}) -> error(asked_to_fail);
 echo(#{sender := Sender, payload := Payload}) -> [Sender, " asks ", Payload].
 
+on_part(send, Publisher, #{topic := Topic} = Given) ->
+    must(grapevine_publisher:publish(Publisher, Topic, payload(Given)));
+on_part(send_numbers, Publisher, #{topic := Topic} = Given) ->
+    length([must(grapevine_publisher:publish(Publisher, Topic, Each)) || Each <- numbers(Given)]);
+on_part(Verb, Publisher, _) when is_pid(Publisher) ->
+    case grapevine_publisher:Verb(Publisher) of
+        {error, {publish_failed, All}} ->
+            [
+                text([text(First), "-", Last, " ", error_text(Error)])
+             || #{first := First, last := Last, error := Error} <- All
+            ];
+        Result -> ok = must(Result), []
+    end;
 on_part(next, Part, _) ->
     case grapevine:next(Part, infinity) of
         {error, closed} -> none;
@@ -200,8 +224,7 @@ tally(Part, First, Last, Size, Kinds) ->
     must(grapevine:active(Part, 1)),
     #{type := Kind, cursor := Cursor} = Item = receive {grapevine, Part, Sent} -> Sent end,
     receive {grapevine_passive, Part} -> put({cursor, Part}, Cursor) end,
-    Digits = integer_to_binary(First),
-    Expected = <<(binary:copy(<<"0">>, Size - byte_size(Digits)))/binary, Digits/binary>>,
+    Expected = padded(First, Size),
     Seen = case Kinds of [Kind | _] -> Kinds; _ -> [Kind | Kinds] end,
     case Item of
         #{type := event, payload := Expected} -> tally(Part, First + 1, Last, Size, Seen);

@@ -5,7 +5,7 @@
 -module(grapevine).
 
 -export([child_spec/1, start_link/1, start/1, stop/1, ready/1, format_error/1]).
--export([request/3, request/4, publish/3, publish/4, ask/3, ask/4, serve/3]).
+-export([request/3, request/4, publish/3, publish/4, publisher/1, ask/3, ask/4, serve/3]).
 -export([subscribe/2, active/2, next/2, cursor/1, close/1]).
 -export([register/3, report/2, report/3, wait_for_drain/2, drain/1, drain/2]).
 -export([lookup/2, lookup/3, wait/3, instances/1, random/1, nearest/1, owner/2]).
@@ -33,6 +33,7 @@
     {refused, #{status := integer(), detail | cure | field := binary(), atom() => term()}}
     | {unavailable, #{message := binary(), was_sent := boolean()}}
     | {invalid, binary()}
+    | {publish_failed, [grapevine_publisher:failure(), ...]}
     | closed | timeout | not_found | no_instance.
 -type result() :: ok | {error, error()}.
 -type result(Value) :: {ok, Value} | {error, error()}.
@@ -79,7 +80,7 @@ start(Options) ->
         supervisor:start_child(grapevine_sup, [grapevine_discovery:hide(Options)])
     end).
 
-%% @doc Closes all parts, and ends the client if it is running.
+%% @doc Flushes its publishers, closes all parts, and ends the client if it is running.
 -spec stop(client()) -> ok.
 stop(Client) ->
     try gen_server:stop(Client)
@@ -95,6 +96,10 @@ format_error({refused, #{detail := Detail, cure := <<>>}}) -> Detail;
 format_error({refused, #{detail := Detail, cure := Cure}}) -> <<Detail/binary, "; ", Cure/binary>>;
 format_error({unavailable, #{message := Message}}) -> Message;
 format_error({invalid, Message}) -> Message;
+format_error({publish_failed, [#{first := First, last := Last, error := Why} = Failure | _]}) ->
+    Verb = if map_get(was_sent, Failure) -> "may not have been"; true -> "were not" end,
+    Events = io_lib:format("the events ~b to ~b ~s published: ", [First, Last, Verb]),
+    iolist_to_binary([Events, format_error(Why)]);
 format_error(Word) -> atom_to_binary(Word).
 
 %% @doc Any route, with JSON both ways. A path without a leading / is below the overlay.
@@ -113,10 +118,22 @@ publish(Client, Topic, Payload) -> publish(Client, Topic, Payload, []).
 -spec publish(client(), binary(), iodata(), After :: [binary()]) -> result(Id :: binary()).
 publish(Client, Topic, Payload, After) ->
     Body = #{topic => Topic, payload_base64 => to_base64(Payload), 'after' => After},
+    map(post_events(Client, request, <<"events">>, Body), fun(#{<<"id">> := Id}) -> Id end).
+
+%% @doc Starts a `grapevine_publisher', which is much faster for many events.
+-spec publisher(client()) -> result(pid()).
+publisher(Client) ->
+    Post = fun(Pid, Path, Body) -> post_events(Pid, publication, Path, Body) end,
+    grapevine_client:call(Client, {publisher, Post}).
+
+%% A `publication' is the request of a publisher, which has its own rule for the status 429.
+post_events(Client, Kind, Path, Body) ->
     Begun = now_ms(),
-    % An earlier subscription must get this event.
+    Send = fun(Content) -> repeat(Client, {Kind, {<<"POST">>, Path, Content, 0}}, Begun) end,
+    % An earlier subscription must get these events.
     case repeat(Client, parts_ready, Begun) of
-        ok -> map(request(Client, post, "events", Body, 0, Begun), fun(#{<<"id">> := I}) -> I end);
+        ok when is_map(Body) -> unknown_outcome(then(encode(Body), Send));
+        ok -> unknown_outcome(Send(Body));
         Error -> Error
     end.
 
@@ -472,7 +489,7 @@ repeat(Client, Call, Begun, Pause, Had401) ->
         false -> Result
     end.
 
-shortened({request, {Verb, Path, Body, Extra}}, Spent) ->
+shortened({_, {Verb, Path, Body, Extra}}, Spent) ->
     {request, {Verb, Path, Body, Extra - Spent}};
 shortened(Ready, Spent) -> {Ready, -Spent}.
 
@@ -488,6 +505,7 @@ time_left(Client, Begun) ->
     end.
 
 least_pause({error, {refused, #{status := 401}}}, _, false) -> 0;
+least_pause({error, {refused, #{status := 429}}}, {publication, _}, _) -> never;
 least_pause({error, {refused, #{status := Code} = Why}}, _, _) when Code =:= 429; Code =:= 503 ->
     maps:get(retry_after_ms, Why, 0);
 least_pause({error, {unavailable, #{was_sent := false}}}, _, _) -> 0;

@@ -32,6 +32,8 @@
     busy = #{} :: #{pid() => task()},
     stream = unused :: unused | waiting | pid(),
     session = none :: binary() | none,
+    has_batches = false :: boolean(),
+    publishers = [] :: [pid()],
     freshness = none :: grapevine_list:stream() | none,
     failure = none :: grapevine:error() | none,
     % The last attempt to open the stream has failed without a refusal.
@@ -52,6 +54,8 @@
 -define(IDLE_CONNECTIONS_MAX, 8).
 -define(RUNNING_QUERIES_MAX, 64).
 -define(CLOSE_MS_MAX, 5000).
+% A supervisor allows 10 seconds for both. Only `stop' waits longer for publishers.
+-define(FLUSH_MS_MAX, 4000).
 % No caller but that of `ready' waits longer for the first attempt to open the stream.
 -define(START_MS_MAX, 2000).
 % Then a lookup takes the saved list.
@@ -86,7 +90,10 @@ handle_cast(_, State) -> {noreply, State}.
 handle_info(Message, State) -> {noreply, run_jobs(info(Message, State))}.
 
 -spec terminate(term(), state()) -> ok.
-terminate(Reason, #state{parts = Parts} = State) ->
+terminate(Reason, #state{publishers = Publishers} = Running) ->
+    _ = [gen_server:cast(Each, close) || Each <- Publishers],
+    Time = if Reason =:= normal -> infinity; true -> ?FLUSH_MS_MAX end,
+    #state{parts = Parts} = State = finish_publishers(grapevine_time:deadline(Time), Running),
     Close = fun(Name, Acc) -> remove(Name, failure(Reason, "client"), none, Acc) end,
     Owned = [Name || {Name, #{owner := Owner}} <- maps:to_list(Parts), is_pid(Owner)],
     Closing = lists:foldl(Close, State#state{is_tried = true}, Owned),
@@ -104,6 +111,21 @@ format_status(#{state := #state{parts = Parts} = State} = Status) ->
     Hidden = maps:map(fun(_, _) -> hidden end, maps:with([message], Status)),
     maps:merge(Status#{state := State#state{parts = Brief}}, Hidden).
 
+%% Publishers make their requests through this process, so it serves until they have ended.
+finish_publishers(_, #state{publishers = []} = State) -> State;
+finish_publishers(Deadline, State) ->
+    Left = grapevine_time:left(Deadline),
+    receive
+        {'$gen_call', From, {publisher, _}} ->
+            finish_publishers(Deadline, reply(From, {error, closed}, State));
+        {'$gen_call', From, Request} when Left =/= 0 ->
+            finish_publishers(Deadline, run_jobs(call(Request, From, State)));
+        Message when Left =/= 0 -> finish_publishers(Deadline, run_jobs(info(Message, State)))
+    after Left ->
+        ?LOG_ERROR("grapevine: the client ends before its publishers have sent all events"),
+        State
+    end.
+
 finish_jobs(_, #state{is_running = false} = State) -> State;
 finish_jobs(Deadline, State) ->
     receive
@@ -117,6 +139,12 @@ timeout(#state{settings = #{timeout := Timeout}}) -> Timeout.
 
 call(timeout, From, State) -> reply(From, {ok, timeout(State)}, State);
 call({request, Request}, From, State) -> dispatch(Request, {call, From}, State);
+call({publisher, Post}, {Owner, _} = From, #state{publishers = Others} = State) ->
+    Client = self(),
+    Given = {[Owner, Client], fun(Path, Body) -> Post(Client, Path, Body) end, timeout(State)},
+    {ok, Pid} = gen_server:start(grapevine_publisher, Given, []),
+    _ = monitor(process, Pid, [{tag, publisher}]),
+    reply(From, {ok, Pid}, State#state{publishers = [Pid | Others]});
 call({parts_ready, _}, From, #state{has_waiting_parts = false} = State) -> reply(From, ok, State);
 call({Ready, Extra}, From, State) when Ready =:= ready; Ready =:= parts_ready ->
     enqueue({ready, none, From}, limit(From, Extra, State));
@@ -171,6 +199,8 @@ info({'EXIT', Pid, Reason}, State) when is_map_key(Pid, State#state.busy) ->
 info({'EXIT', Pid, _}, State) -> State#state{idle = lists:delete(Pid, State#state.idle)};
 info({{owner, Name}, _, process, _, Reason}, State) ->
     remove(Name, failure(Reason, "owner"), none, State);
+info({publisher, _, process, Pid, _}, State) ->
+    State#state{publishers = lists:delete(Pid, State#state.publishers)};
 info({timeout, Timer, {wait, Name}}, State) ->
     update(Name, fun(Part) -> grapevine_part:expire(Timer, Part) end, State);
 info({stop_waiting, From}, State) -> stop_waiting(From, State);
@@ -222,13 +252,14 @@ done({query, _}, _, State) -> State.
 
 %% The stream
 
-take({session, #{type := session, id := Id, heartbeat_ms := Heartbeat}}, State) ->
+take({session, #{type := session, id := Id, heartbeat_ms := Heartbeat} = Item}, State) ->
     #state{parts = Parts, jobs = Jobs} = State,
     {Ready, Others} = lists:partition(fun({What, _, _}) -> What =:= ready end, Jobs),
     % A restarted daemon still lists a draining instance. It is put first, and then deleted.
     Leaving = [{leave, Name, none} || {Name, #{is_leaving := true}} <- maps:to_list(Parts)],
     Opened = State#state{
         session = Id, is_tried = true, freshness = grapevine_list:new_stream(Heartbeat),
+        has_batches = map_get(has_batches, Item) =:= true,
         is_unreachable = false, jobs = [Job || {What, _, _} = Job <- Others, What =/= leave]
     },
     Restore = fun(Name, Part, Acc) -> settle(Name, Part#{is_put := false}, Acc) end,
@@ -480,7 +511,9 @@ run({_, Name, _} = Job, State) ->
     case grapevine_part:body(Part) of
         none -> conclude(Job, State);
         Body ->
-            Path = [atom_to_binary(map_get(route, Part)), $/, Name],
+            #{route := Route} = Part,
+            Query = ["?batches=1" || Route =:= subscriptions, State#state.has_batches],
+            Path = [atom_to_binary(Route), $/, Name, Query],
             Next = store(Name, Part#{is_put := true}, State),
             send(Job, <<"PUT">>, Path, grapevine_json:encode(Body), Next)
     end.

@@ -13,7 +13,7 @@
 %% The last element is a deadline, or what is added to the client's timeout. That is negative if
 %% the call has already used some of its time.
 -type request() ::
-    {Method :: binary(), Path :: binary(), Body :: binary(), integer() | {until, integer()}}.
+    {Method :: binary(), Path :: binary(), grapevine_http:body(), integer() | {until, integer()}}.
 
 -record(state, {client, endpoint, timeout, limit, overlay = <<>>, socket = none}).
 
@@ -97,8 +97,9 @@ attempt(Fun, What, Url, WasSent) ->
 exchange(stream, #state{client = Client, socket = Socket} = State) ->
     case send({<<"POST">>, <<"sessions">>, <<>>, 0}, State) of
         #{status := 200} = Head ->
-            Take = fun(Piece, Begun) -> take_lines(Client, Piece, Begun) end,
-            _ = grapevine_http:fold_body(Take, <<>>, Socket, Head#{timeout := ?SILENCE_MS_MAX}),
+            Take = fun(Piece, Begun) -> take_items(Client, Piece, Begun) end,
+            Patient = Head#{timeout := ?SILENCE_MS_MAX},
+            _ = grapevine_http:fold_body(Take, {line, <<>>}, Socket, Patient),
             throw({network, closed});
         Head -> {error, _} = answer(Socket, Head)
     end;
@@ -123,11 +124,30 @@ answer(Socket, #{status := Status} = Head) ->
         true -> {error, grapevine_values:refusal(Status, Body, maps:get('Retry-After', Head, <<>>))}
     end.
 
-%% Returns the begun line. The call keeps the stream out of the client's mailbox.
-take_lines(Client, Piece, Begun) ->
-    [First | Others] = binary:split(Piece, <<"\n">>, [global]),
-    byte_size(Begun) + byte_size(First) =< ?LINE_BYTES_MAX orelse throw({network, line_too_long}),
-    {Lines, [Rest]} = lists:split(length(Others), [<<Begun/binary, First/binary>> | Others]),
-    Items = [grapevine_values:item(grapevine_json:decode(T)) || <<"data: ", T/binary>> <- Lines],
-    ok = gen_server:call(Client, {items, Items}, infinity),
+%% Returns the begun item. The call keeps the stream out of the client's mailbox.
+take_items(Client, Piece, Begun) ->
+    {Items, {_, Bytes} = Rest} = parse(Piece, Begun, []),
+    byte_size(Bytes) =< ?LINE_BYTES_MAX orelse throw({network, line_too_long}),
+    ok = gen_server:call(Client, {items, lists:reverse(Items)}, infinity),
     Rest.
+
+%% What has begun is a line, or the entries that follow the line of a batch.
+parse(Piece, {line, Begun}, Items) ->
+    case binary:split(Piece, <<"\n">>) of
+        [End, Rest] -> parse_line(<<Begun/binary, End/binary>>, Rest, Items);
+        [_] -> {Items, {line, <<Begun/binary, Piece/binary>>}}
+    end;
+parse(Piece, {#{<<"bytes">> := Size} = Batch, Begun}, Items) ->
+    case Piece of
+        <<End:(Size - byte_size(Begun))/binary, Rest/binary>> ->
+            Item = grapevine_batch:item(Batch, <<Begun/binary, End/binary>>),
+            parse(Rest, {line, <<>>}, [Item | Items]);
+        _ -> {Items, {Batch, <<Begun/binary, Piece/binary>>}}
+    end.
+
+parse_line(<<"data: ", Text/binary>>, Rest, Items) ->
+    case grapevine_json:decode(Text) of
+        #{<<"type">> := <<"batch">>} = Batch -> parse(Rest, {Batch, <<>>}, Items);
+        Json -> parse(Rest, {line, <<>>}, [grapevine_values:item(Json) | Items])
+    end;
+parse_line(_, Rest, Items) -> parse(Rest, {line, <<>>}, Items).

@@ -5,7 +5,7 @@
 -module(grapevine_http).
 
 -export([connect/2, close/1, is_usable/1, send/5, fold_body/4]).
--export_type([socket/0, head/0]).
+-export_type([socket/0, head/0, body/0]).
 
 -include_lib("public_key/include/public_key.hrl").
 
@@ -13,6 +13,7 @@
 -opaque socket() :: #socket{}.
 %% A limit for each step, or for all together.
 -type limit() :: timeout() | {until, grapevine_time:deadline()}.
+-type body() :: binary() | {binary, binary()}.
 -type head() :: #{status := integer(), timeout := limit(), atom() => term()}.
 
 -define(PIECE_BYTES_MAX, (1 bsl 20)).
@@ -109,12 +110,17 @@ is_usable(#socket{module = Module, socket = Socket}) ->
     Module:recv(Socket, 0, 0) =:= {error, timeout}.
 
 %% Returns the head of the answer. The caller must read the body with `fold_body/4'.
--spec send(socket(), binary(), iodata(), binary(), limit()) -> head().
-send(#socket{module = Module, token = Token} = Socket, Method, Path, Body, Timeout) ->
+-spec send(socket(), binary(), iodata(), body(), limit()) -> head().
+send(#socket{module = Module, token = Token} = Socket, Method, Path, Content, Timeout) ->
+    {Type, Body} =
+        case Content of
+            {binary, Bytes} -> {"application/octet-stream", Bytes};
+            Json -> {"application/json", Json}
+        end,
     Request = [
         [Method, " ", Socket#socket.prefix, Path, " HTTP/1.1\r\nHost: ", Socket#socket.host],
         [["\r\nAuthorization: Bearer ", Token()] || Token() =/= <<>>],
-        "\r\nAccept: application/json\r\nContent-Type: application/json",
+        ["\r\nAccept: application/json\r\nContent-Type: ", Type],
         ["\r\nContent-Length: ", integer_to_binary(byte_size(Body)), "\r\n\r\n", Body]
     ],
     must((inet_of(Module)):setopts(Socket#socket.socket, [{send_timeout, max(1, left(Timeout))}])),

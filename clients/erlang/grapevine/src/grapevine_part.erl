@@ -8,7 +8,7 @@
 -module(grapevine_part).
 
 -export([new/3, take/2, add_credit/2, wait/4, expire/2, report/2, deliver/1, finish/3]).
--export([body/1, accepted/2, cursor/1]).
+-export([body/1, accepted/2, cursor/1, position/1]).
 -export_type([part/0, condition/0]).
 
 -type part() :: #{atom() => term()}.
@@ -45,6 +45,7 @@ report(Health, #{wanted := Wanted} = Part) ->
     Part#{wanted := maps:merge(Wanted, Health), is_put := false}.
 
 -spec take(map(), part()) -> part().
+take(#{type := batch, items := Items}, Part) -> lists:foldl(fun take/2, Part, Items);
 take(Item, #{route := subscriptions, unread := Unread} = Part) ->
     Part#{unread := queue:in(Item, Unread)};
 take(#{type := instances, instances := Chosen} = Item, Part) ->
@@ -125,10 +126,15 @@ skip_hidden(#{unread := Unread} = Part) ->
 pass(#{type := paused} = Item, Part) -> pass(Item#{type := position}, Part#{is_put := false});
 pass(#{type := position, cursor := Cursor}, Part) ->
     pass(#{cursor => Cursor}, Part#{position := #{}});
-pass(#{cursor := Cursor}, #{position := Position} = Part) ->
+pass(#{cursor := #{} = Changed}, #{position := Position} = Part) ->
+    Part#{position := maps:merge(Position, Changed)};
+pass(#{cursor := Cursor}, Part) -> pass(#{cursor => position(Cursor)}, Part).
+
+%% The entries of a cursor, by their keys. The items of a batch have their cursors in this form.
+-spec position(binary()) -> #{binary() => iodata()}.
+position(Cursor) ->
     Entries = binary:split(Cursor, <<",">>, [global, trim_all]),
-    Changed = maps:from_list([{hd(binary:split(Each, <<":">>)), Each} || Each <- Entries]),
-    Part#{position := maps:merge(Position, Changed)}.
+    maps:from_list([{hd(binary:split(Each, <<":">>)), Each} || Each <- Entries]).
 
 -spec cursor(part()) -> binary().
 cursor(#{position := Position, wanted := Wanted}) when Position =:= #{} ->

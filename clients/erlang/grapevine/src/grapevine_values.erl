@@ -46,7 +46,8 @@ item(<<"query">>, #{<<"query">> := #{<<"id">> := Id, <<"from">> := #{<<"name">> 
     #{type => query, id => Id, sender => From, payload => bytes(<<"payload">>, Q)};
 item(Type, Json) ->
     Others = [session, ended, position, paused, drain, removed],
-    (read([id, reason, heartbeat_ms], Json))#{type => word(Type, Others), is_hidden => true}.
+    Known = read([id, reason, heartbeat_ms, has_batches], Json),
+    Known#{type => word(Type, Others), is_hidden => true}.
 
 -spec member(object()) -> grapevine:member().
 member(Json) -> read([id, name, status, addresses, labels, is_self], Json).

@@ -14,6 +14,21 @@ json_test() ->
     Wrong = [<<>>, <<"[1,]">>, <<"{\"a\":1,}">>, <<"1 2">>, <<"\"a">>, <<"\"\\ud83d\"">>],
     [?assertError(_, grapevine_json:decode(Each)) || Each <- Wrong].
 
+an_outbox_is_bounded_test() ->
+    Fill = fun Fill(Entry, Outbox) ->
+        case grapevine_outbox:add(Entry, Outbox) of
+            {ok, Next} -> Fill(Entry, Next);
+            full -> {grapevine_outbox:added_count(Outbox), grapevine_outbox:take(Outbox)}
+        end
+    end,
+    Empty = grapevine_outbox:new(),
+    ?assertMatch({16384, {1024, _, _}}, Fill(<<0:64/unit:8>>, Empty)),
+    ?assertMatch({1024, {128, _, _}}, Fill(<<0:1024/unit:8>>, Empty)),
+    All = [#{first => N, last => N, error => x, was_sent => false} || N <- lists:seq(0, 2048, 2)],
+    Failed = lists:foldl(fun grapevine_outbox:add_failure/2, Empty, All),
+    {Kept, _} = grapevine_outbox:take_failures(Failed),
+    ?assertMatch(#{first := 2046, last := 2048, was_sent := true}, lists:last(Kept)).
+
 daemon_test_() ->
     Tests = [
         fun credit_limits_the_mailbox/1, fun a_lookup_without_credit_keeps_one_item/1,
@@ -22,7 +37,8 @@ daemon_test_() ->
         fun a_handler_can_stop_its_client/1, fun eight_connections_stay/1,
         fun the_token_is_hidden/1, fun dropped_lookups_keep_no_memory/1,
         fun a_refusal_ends_all_equal_lookups/1, fun a_killed_caller_ends_only_its_waiting/1,
-        fun the_timeout_bounds_each_call/1, fun only_a_sound_saved_list_is_used/1
+        fun the_timeout_bounds_each_call/1, fun only_a_sound_saved_list_is_used/1,
+        fun a_publisher_flushes_and_ends_with_its_owner/1
     ],
     Start = fun() ->
         ok = logger:set_primary_config(level, critical),
@@ -34,6 +50,20 @@ daemon_test_() ->
          || Test <- Tests]
     end,
     {setup, Start, fun grapevine_group:stop/1, Each}.
+
+a_publisher_flushes_and_ends_with_its_owner(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Events} = grapevine:subscribe(Client, #{}),
+    spawn_monitor(fun() ->
+        {ok, Own} = grapevine:publisher(Client),
+        {error, {invalid, _}} = grapevine_publisher:publish(Own, binary:copy(<<"t">>, 129), ""),
+        [ok = grapevine_publisher:publish(Own, <<"t">>, [N]) || N <- "abcdef"],
+        exit(Own)
+    end),
+    {'DOWN', _, process, _, Publisher} = message(),
+    monitor(process, Publisher),
+    ?assertMatch({'DOWN', _, process, Publisher, _}, message()),
+    [{ok, #{payload := <<N>>}} = grapevine:next(Events, ?PATIENCE_MS) || N <- "abcdef"].
 
 credit_limits_the_mailbox(Options) ->
     {ok, Client} = grapevine:start_link(Options),
