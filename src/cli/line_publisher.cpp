@@ -100,17 +100,25 @@ Attempt<void> LinePublisher::flush() {
 }
 
 Attempt<void> LinePublisher::post(std::string_view path, ByteView body, std::size_t count) {
-    // A second each. By then the daemon no longer waits for a slow member.
-    constexpr int kBusyTries = 60;
-    GV_TRY(remote_.overlay());
-    for (int tries = 1;; ++tries) {
-        const auto sent =
-            remote_.send_bytes("POST", path, as_text(body), "application/octet-stream");
-        if (sent) break;
-        if (sent.error().problem.empty()) in_doubt_ = count;
-        if (!sent.error().problem.ends_with(":busy") || tries == kBusyTries)
-            return std::unexpected(sent.error());
-        std::this_thread::sleep_for(std::chrono::seconds(1));
+    // By then a daemon has restarted, or no longer waits for a slow member.
+    constexpr std::chrono::seconds kLinesPatience(60);
+    constexpr std::chrono::milliseconds kLinesPause(200);
+    const auto end = std::chrono::steady_clock::now() + kLinesPatience;
+    for (;; std::this_thread::sleep_for(kLinesPause)) {
+        // A request that fails does not show whether it was sent, so a harmless one goes first.
+        auto answer = remote_.get("/v1/health");
+        bool may_pass = published_ > 0;
+        if (answer) {
+            GV_TRY(remote_.overlay());
+            answer = remote_.send_bytes("POST", path, as_text(body), "application/octet-stream");
+            if (answer) break;
+            const std::string& problem = answer.error().problem;
+            if (problem.empty()) in_doubt_ = count;
+            may_pass =
+                problem.ends_with(":busy") || (may_pass && problem.ends_with(":unavailable"));
+        }
+        if (!may_pass || std::chrono::steady_clock::now() >= end)
+            return std::unexpected(answer.error());
     }
     published_ += count;
     return {};

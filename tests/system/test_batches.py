@@ -1,9 +1,10 @@
 """Many events in one request, between real daemons."""
 
 import struct
+import subprocess
 import unittest
 
-from daemons import NO_DEATHS, until
+from daemons import BINARY, NO_DEATHS, environment, until
 from harness import Follower, agents, all_see, cluster
 from renderers import PATIENCE, Renderer
 
@@ -61,6 +62,22 @@ class Batches(unittest.TestCase):
         self.assertRegex(error, "line 3 is longer .* the first 2 lines are published")
         until(lambda: "d" in follower.payloads(), PATIENCE)
         self.assertEqual(follower.payloads(), ["a", "", "b", "c", "d"])
+
+    def test_lines_wait_while_the_daemon_restarts(self):
+        one, two = self.pair()
+        follower = self.follow(two, "from=oldest")
+        command = self.enterContext(subprocess.Popen(
+            [BINARY, "publish", "--lines", "t"], stdin=subprocess.PIPE, bufsize=0,
+            env=environment(GRAPEVINE_STATE=str(one.state))))
+        command.stdin.write(b"a\n")
+        until(follower.payloads, PATIENCE)
+        one.stop()
+        command.stdin.write(b"b\n")
+        command.stdin.close()
+        one.start()
+        self.assertEqual(command.wait(PATIENCE), 0)
+        until(lambda: "b" in follower.payloads(), PATIENCE)
+        self.assertEqual(follower.payloads(), ["a", "b"])
 
     def test_a_flood_larger_than_the_log_loses_nothing_and_runs_no_other_handler(self):
         one, two = self.pair()
