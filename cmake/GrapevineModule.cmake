@@ -89,6 +89,14 @@ function(grapevine_test program)
     target_compile_options(${program} PRIVATE $<$<CONFIG:Sanitize>:-O0>
                            "$<$<CONFIG:RelWithDebInfo>:${flags}>")
   endif()
+  if(GRAPEVINE_DEVELOPER AND ARG_PREFIX MATCHES "^(protocol|overlay|sim)$")
+    # The linker keeps the first copy of each template, which must be an optimized one.
+    set(first gv_protocol gv_wire gv_${ARG_PREFIX})
+    list(REMOVE_DUPLICATES first)
+    list(TRANSFORM first REPLACE ".+" "$<TARGET_FILE:\\0>")
+    list(JOIN first "," first)
+    target_link_options(${program} PRIVATE "LINKER:--whole-archive,${first},--no-whole-archive")
+  endif()
   gtest_discover_tests(${program} TEST_PREFIX ${ARG_PREFIX}/ DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES)
   # Lists do not survive gtest_discover_tests, so labels and the like are set by a file that ctest
