@@ -24,7 +24,12 @@ void SendWindow::published(Instant now, std::uint64_t sequence, std::size_t byte
         small_ready_at_ = std::max(small_ready_at_, now - kSmallBurst) + each;
     }
     if (!is_full()) small_ready_at_ = {};
-    sent_.push_back({sequence, static_cast<std::uint32_t>(bytes), size, now});
+    // The small events of one input share an entry.
+    const bool is_continued = size == Size::small && !sent_.empty() && sent_.back().size == size &&
+                              sent_.back().at == now && sent_.back().bytes < kWindowBytesMax / 2;
+    if (!is_continued) sent_.push_back({.size = size, .at = now});
+    sent_.back().sequence = sequence;
+    sent_.back().bytes += static_cast<std::uint32_t>(bytes);
     bytes_ += bytes;
     if (is_half_full()) ask_at_ = std::max(ask_at_, now);
 }
@@ -96,7 +101,7 @@ std::optional<Pace::State> SendWindow::state(Instant now) const {
     const auto slowest = std::ranges::min_element(members_, {}, [](const auto& each) {
         return std::pair(each.second.is_left_behind, each.second.confirmed);
     });
-    const auto backlog = static_cast<std::uint32_t>(sent_.size());
+    const auto backlog = static_cast<std::uint32_t>(sent_.back().sequence - released_);
     // Little's law: the events in the window, divided by the time that one spends there.
     const Duration lag = std::max(now - sent_.front().at, kAskPauseMin);
     const auto rate = static_cast<std::uint32_t>(std::chrono::seconds(backlog) / lag);
