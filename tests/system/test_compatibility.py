@@ -396,6 +396,7 @@ class Comparison(unittest.TestCase):
              "clients/csharp: Gap.Last: this is gone",
              "clients/erlang: grapevine:owner/2: this is gone",
              "clients/ruby: Gap.last: this is gone",
+             "clients/ruby: PublishFailure.last: this is gone",
              "clients/rust: Refusal::cure: this is gone",
              "clients/scala: Subscription.cursor: this is gone"])
 
