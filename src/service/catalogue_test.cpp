@@ -120,6 +120,23 @@ TEST_F(CatalogueTest, a_retirement_ends_with_a_return_and_not_with_late_news_of_
     EXPECT_FALSE(is_retired());
 }
 
+// This host has joined later, so it knows the other only by its entries. If it missed that host for
+// a moment, it would record the loss of its services.
+TEST_F(CatalogueTest, a_host_that_has_left_is_not_missed_while_its_entries_are_erased) {
+    const auto presence = [&] { return catalogue.host_table().records().at(kOther).presence(); };
+    const Bytes description = encode(HostDescription{"host-2", {}, {}}).value();
+    catalogue.take_entry(now, {{kOther, EntryKind::host}, description, version.next()});
+    put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
+    say(kOther, {{1, Status::maintenance}});
+    EXPECT_EQ(presence(), Presence::missing);
+    PublishedStatuses last;
+    last.has_left = true;
+    take(kOther, "", encode(last).value());
+    EXPECT_EQ(presence(), Presence::left);
+    take(kOther, "", std::nullopt);
+    EXPECT_EQ(presence(), Presence::forgotten);
+}
+
 TEST_F(CatalogueTest, an_external_instance_is_listed_once_and_outlives_each_of_its_checkers) {
     using enum control::MemberStatus;
     const PublishedInstance db{

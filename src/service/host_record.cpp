@@ -50,7 +50,10 @@ Presence HostRecord::presence() const {
     if (status) return is_member || described || reported ? Presence::dead : Presence::forgotten;
     if (visible.description.name.empty() || (!described && (forgotten_as || instances.empty())))
         return Presence::forgotten;
-    return forgotten_as ? Presence::dead : Presence::missing;
+    if (forgotten_as) return Presence::dead;
+    // Only its statuses would say that it has left. Instances without them are a part of entries
+    // that arrive, or are erased, one by one.
+    return reported || instances.empty() ? Presence::missing : Presence::forgotten;
 }
 
 control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status shown_as) const {
