@@ -169,6 +169,7 @@ void Fleet::install(HostIndex index, const std::string& name) {
         host(index).ticket = invite(world_, {host(index).sponsor}, operator_);
     }
     note(index, "the machine is new");
+    if (host(index).has_wrong_clock) set_clock(index, 0s);
     boot(index);
     if (!has_admission_ || !members.empty()) return;
     using Action = control::AdmissionOrder::Action;
