@@ -44,7 +44,7 @@ inline constexpr std::size_t kPskHandshakesMax = 16;
 /// protocol has sent it again.
 /// At the limit: dropped, `socket_send_overflow`.
 inline constexpr std::size_t kSendDelaysMax = 25;
-/// Names that are looked up at the same time, each on a thread.
+/// Names that are looked up at the same time, each on a thread. `localhost` has one more.
 /// At the limit: further names wait.
 inline constexpr std::size_t kResolverThreadsMax = 16;
 /// Names that wait for their lookup.
@@ -81,6 +81,12 @@ inline constexpr std::size_t kHttp2StreamsMax = 512;
 /// Redirects that one HTTP check of a client of Consul follows.
 /// At the limit: the check is critical.
 inline constexpr std::size_t kCheckRedirectsMax = 10;
+/// Programs that were killed and have not ended. Twice the instances of a host.
+/// At the limit: no further script or command starts.
+inline constexpr std::size_t kKilledProgramsMax = 1024;
+/// Addresses of code in the report of a crash.
+/// At the limit: the outer calls are left out.
+inline constexpr std::size_t kCrashFramesMax = 48;
 /// Addresses in `http.bind`: one for each network of a host.
 /// At the limit: refused.
 inline constexpr std::size_t kHttpBindsMax = 16;

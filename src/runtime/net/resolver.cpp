@@ -61,6 +61,12 @@ Outcome<std::vector<Endpoint>> look_up(const std::string& host, std::uint16_t po
     return endpoints;
 }
 
+/// It needs no name server, and most checks have it. So it does not wait behind other names, and
+/// has one more thread.
+bool asks_for_localhost(std::string_view host_and_port) {
+    return host_and_port.starts_with("localhost:");
+}
+
 }  // namespace
 
 Outcome<std::vector<Endpoint>> resolve_now(std::string_view host_and_port) {
@@ -92,6 +98,8 @@ struct Resolver::State {
     void serve() {
         std::unique_lock lock(mutex);
         while (!questions.empty()) {
+            if (thread_count > kResolverThreadsMax && !asks_for_localhost(questions.front().name))
+                break;
             Question question = std::move(questions.front());
             questions.pop_front();
             lock.unlock();
@@ -145,8 +153,10 @@ void Resolver::resolve(std::string host_and_port, Loop& loop, Callback callback)
                    fmt::format("{} names already wait for their lookup", kResolverQueueMax),
                    "try again later"));
     }
-    state_->questions.push_back({std::move(host_and_port), &loop, std::move(callback)});
-    if (state_->thread_count == kResolverThreadsMax) return;
+    const bool is_local = asks_for_localhost(host_and_port);
+    state_->questions.insert(is_local ? state_->questions.begin() : state_->questions.end(),
+                             {std::move(host_and_port), &loop, std::move(callback)});
+    if (state_->thread_count >= kResolverThreadsMax + (is_local ? 1 : 0)) return;
     // Detached, because getaddrinfo cannot be interrupted and the end of the daemon must not wait.
     if (auto thread = start_thread([state = state_] { state->serve(); })) {
         thread->detach();

@@ -124,6 +124,14 @@ struct Launch {
         ::_exit(127);
     };
     if (launch.group == ProcessOptions::Group::own) ::setpgid(0, 0);
+    if (::dup2(launch.input, STDIN_FILENO) < 0) fail(errno);
+    if (launch.output >= 0 && ::dup2(launch.output, STDOUT_FILENO) < 0) fail(errno);
+    if (launch.error >= 0 && ::dup2(launch.error, STDERR_FILENO) < 0) fail(errno);
+    // A child that hangs in chdir or exec must not keep our ports and locks, and libraries open
+    // some files without O_CLOEXEC. Linux before 5.9 refuses; then they stay open.
+    const auto report = static_cast<unsigned>(std::max(launch.report, STDERR_FILENO));
+    static_cast<void>(::close_range(STDERR_FILENO + 1, report - 1, 0));
+    static_cast<void>(::close_range(report + 1, ~0U, 0));
     if (*launch.folder != 0 && ::chdir(launch.folder) != 0) fail(errno);
     if (const Account* const account = launch.account) {
         if (::setgroups(account->groups.size(), account->groups.data()) != 0) fail(errno);
@@ -138,24 +146,19 @@ struct Launch {
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
     ::signal(SIGPIPE, SIG_DFL);
-    if (::dup2(launch.input, STDIN_FILENO) < 0) fail(errno);
-    if (launch.output >= 0 && ::dup2(launch.output, STDOUT_FILENO) < 0) fail(errno);
-    if (launch.error >= 0 && ::dup2(launch.error, STDERR_FILENO) < 0) fail(errno);
-    // Libraries open some files without O_CLOEXEC. Linux before 5.11 refuses; then they stay open.
-    static_cast<void>(::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC));
     ::execvpe(launch.arguments[0], launch.arguments.data(), launch.environment.data());
     fail(errno);
     ::_exit(127);
 }
 
-// 0 when the program runs, else the errno of exec.
-int read_report(int report) {
-    int error_number = 0;
-    ssize_t count = 0;
+/// -1 waits without a limit.
+bool becomes_readable(const FileDescriptor& pipe, int timeout_ms) {
+    pollfd wanted{pipe.value(), POLLIN, 0};
+    int count = 0;
     do {
-        count = ::read(report, &error_number, sizeof error_number);
+        count = ::poll(&wanted, 1, timeout_ms);
     } while (count < 0 && errno == EINTR);
-    return count == sizeof error_number ? error_number : 0;
+    return count > 0;
 }
 
 ExitStatus to_exit_status(int status) {
@@ -278,7 +281,31 @@ Outcome<gid_t> find_group(const std::string& name) {
                   "create it, or name one that 'getent group' lists");
 }
 
+Outcome<void> StartReport::check() const {
+    // Exec closes the other end without data. Data means that exec failed.
+    int error_number = 0;
+    if (!becomes_readable(pipe, 0) ||
+        ::read(pipe.value(), &error_number, sizeof error_number) != sizeof error_number)
+        return {};
+    Refusal refusal = system_refusal(fmt::format("cannot start {}", program), error_number);
+    std::error_code ignored;
+    if (error_number == ENOENT && program.contains('/') &&
+        std::filesystem::exists(folder / program, ignored)) {
+        refusal.cure =
+            "the file exists, but not the interpreter in its first line; look for line ends of "
+            "Windows";
+    }
+    return std::unexpected(std::move(refusal));
+}
+
 Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
+    auto begun = GV_TRY(begin(std::move(options)));
+    becomes_readable(begun.second.pipe, -1);
+    GV_TRY_VOID(begun.second.check());
+    return std::move(begun.first);
+}
+
+Outcome<std::pair<ChildProcess, StartReport>> ChildProcess::begin(ProcessOptions options) {
     if (options.arguments.empty()) {
         return refuse(Refusal::Code::invalid, "no program was named", "name one");
     }
@@ -311,29 +338,16 @@ Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
     if (pid == 0) run_child(launch);
     ChildProcess child(pid, options.group);
     report_end.reset();
+    // The program may not have made its group yet. If it has, this fails or changes nothing.
+    if (options.group == ProcessOptions::Group::own) ::setpgid(pid, pid);
     if (options.is_guarded) GV_TRY_VOID(child.start_guard());
-    // Exec closes the other end of the report without data. Data means that exec failed.
-    if (const int error_number = read_report(report.value()); error_number != 0) {
-        child.wait();
-        const std::string& program = options.arguments.front();
-        Refusal refusal = system_refusal(fmt::format("cannot start {}", program), error_number);
-        std::error_code ignored;
-        if (error_number == ENOENT && program.contains('/') &&
-            std::filesystem::exists(options.folder / program, ignored)) {
-            refusal.cure =
-                "the file exists, but not the interpreter in its first line; look for line ends of "
-                "Windows";
-        }
-        return std::unexpected(std::move(refusal));
-    }
     child.output_ = std::move(output.ours);
     child.error_ = std::move(error.ours);
-    return child;
+    return std::pair(std::move(child),
+                     StartReport{std::move(report), options.arguments.front(), options.folder});
 }
 
 Outcome<void> ChildProcess::start_guard() {
-    // The program may not have made its group yet. If it has, this fails or changes nothing.
-    ::setpgid(pid_, pid_);
     auto [read_end, write_end] = GV_TRY(make_pipe());
     // The guard gets the signals that are sent to the group, and must not run our handlers.
     sigset_t all;
@@ -378,6 +392,11 @@ ChildProcess::~ChildProcess() {
 }
 
 void ChildProcess::end() {
+    kill();
+    if (pid_ > 0) wait();
+}
+
+void ChildProcess::kill() {
     if (guard_ && own_children().claim_guard(guard_->pid)) {
         // The guard is not reaped, so the number of the group still belongs to it.
         ::kill(-pid_, SIGKILL);
@@ -389,7 +408,6 @@ void ChildProcess::end() {
     // Not reaped, so the number of the group still belongs to it.
     if (group_ == ProcessOptions::Group::own) ::kill(-pid_, SIGKILL);
     signal(SIGKILL);
-    wait();
 }
 
 void ChildProcess::signal(int signal_number) {

@@ -73,6 +73,16 @@ struct Account {
 Outcome<Account> find_user(const std::string& name);
 Outcome<gid_t> find_group(const std::string& name);
 
+/// Says why a child process could not execute its program.
+struct StartReport {
+    FileDescriptor pipe;
+    std::string program;
+    std::filesystem::path folder;
+
+    /// Does not wait. Call it once, when the process has ended or `pipe` can be read.
+    [[nodiscard]] Outcome<void> check() const;
+};
+
 /// A child process. Apart from its output it inherits no file of ours.
 ///
 /// It does not outlive us: the kernel kills it when the *thread* that called `spawn` ends
@@ -83,6 +93,8 @@ class ChildProcess {
 public:
     /// Refuses if the program cannot be found or started. This is known when the call returns.
     static Outcome<ChildProcess> spawn(ProcessOptions options);
+    /// Does not wait until the program is loaded, which never happens on a dead mount.
+    static Outcome<std::pair<ChildProcess, StartReport>> begin(ProcessOptions options);
 
     ChildProcess(ChildProcess&&) noexcept;
     ChildProcess& operator=(ChildProcess&&) noexcept;
@@ -92,6 +104,9 @@ public:
 
     /// Does nothing after the process was reaped.
     void signal(int signal_number);
+
+    /// Kills what the end of this object would kill, and does not wait for the program.
+    void kill();
 
     /// Waits for its end. Later calls give the same answer.
     ExitStatus wait();

@@ -5,9 +5,11 @@
 #include <cerrno>
 #include <fmt/core.h>
 #include <poll.h>
+#include <thread>
 #include <unistd.h>
 
 #include "runtime/clock.hpp"
+#include "runtime/process/killed_programs.hpp"
 #include "runtime/process/process.hpp"
 #include "runtime/system_refusal.hpp"
 
@@ -61,13 +63,20 @@ Outcome<std::string> output_of(const std::vector<std::string>& arguments, Durati
     options.group = ProcessOptions::Group::own;
     // Our environment may contain keys and tokens (GRAPEVINE_OVERLAY_KEYS, GRAPEVINE_TOKEN).
     options.variables_kept = {"PATH", "HOME", "LANG"};
-    // The end of this object kills the program on every way out.
-    ChildProcess child = GV_TRY(ChildProcess::spawn(options));
-    std::string text =
-        GV_TRY(read_all(child.output_descriptor(), clock, time_max, bytes_max, is_cancelled));
+    KilledPrograms& killed = KilledPrograms::of_process();
+    // After an ordinary timeout, the last run needs a moment to end.
+    if (!killed.check_start(arguments)) std::this_thread::sleep_for(std::min(time_max, kSlice));
+    GV_TRY_VOID(killed.check_start(arguments));
+    auto [child, report] = GV_TRY(ChildProcess::begin(options));
+    auto text = read_all(child.output_descriptor(), clock, time_max, bytes_max, is_cancelled);
     const Duration left = time_max - clock.now().time_since_epoch();
-    const auto status = child.wait_for(std::max(left, Duration::zero()));
-    if (!status) return too_slow(time_max);
+    const auto status = text ? child.wait_for(std::max(left, Duration::zero())) : std::nullopt;
+    if (!status) {
+        child.kill();
+        killed.keep(arguments, std::move(child));
+        return text ? too_slow(time_max) : std::unexpected(text.error());
+    }
+    GV_TRY_VOID(report.check());
     if (status->is_success()) return text;
     return refuse(Refusal::Code::unavailable,
                   status->code

@@ -14,6 +14,7 @@
 
 #include "base/text.hpp"
 #include "runtime/files/file_descriptor.hpp"
+#include "runtime/process/killed_programs.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -35,7 +36,7 @@ public:
           output_(loop),
           errors_(loop),
           timer_(loop, [this] { time_out(); }),
-          poll_timer_(loop, [this] { shared_from_this()->check_end(); }) {}
+          poll_timer_(loop, [this] { child_ ? shared_from_this()->check_end() : launch(); }) {}
 
     /// What becomes of the processes that are still in its group when the program ends.
     enum class Leftovers : std::uint8_t { killed, kept };
@@ -46,15 +47,9 @@ public:
         options.group = ProcessOptions::Group::own;
         // Our environment may contain keys and tokens (GRAPEVINE_OVERLAY_KEYS, GRAPEVINE_TOKEN).
         options.variables_kept = {"PATH", "HOME", "LANG"};
-        auto child = ChildProcess::spawn(std::move(options));
-        if (!child) return end_later(std::unexpected(child.error()));
-        child_.emplace(std::move(*child));
-        const int watched = static_cast<int>(::syscall(SYS_pidfd_open, child_->pid(), 0));
-        if (watched >= 0) ended_.assign(watched);
+        options_ = std::move(options);
         timer_.arm(loop_.now() + time_max_);
-        await_end();
-        listen(output_, child_->output_descriptor());
-        listen(errors_, child_->error_descriptor());
+        launch();
     }
 
     void close() {
@@ -73,6 +68,21 @@ private:
 
     static std::int64_t milliseconds(Duration duration) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+    }
+
+    void launch() {
+        constexpr std::chrono::milliseconds kRetryInterval(20);
+        may_start_ = KilledPrograms::of_process().check_start(options_.arguments);
+        if (!may_start_) return poll_timer_.arm(loop_.now() + kRetryInterval);
+        auto begun = ChildProcess::begin(options_);
+        if (!begun) return end_later(std::unexpected(begun.error()));
+        child_.emplace(std::move(begun->first));
+        report_ = std::move(begun->second);
+        const int watched = static_cast<int>(::syscall(SYS_pidfd_open, child_->pid(), 0));
+        if (watched >= 0) ended_.assign(watched);
+        await_end();
+        listen(output_, child_->output_descriptor());
+        listen(errors_, child_->error_descriptor());
     }
 
     void await_end() {
@@ -100,6 +110,9 @@ private:
         // Not reaped yet, so the number of the group still belongs to it.
         if (leftovers_ == Leftovers::killed) ::kill(-child_->pid(), SIGKILL);
         const ExitStatus status = child_->wait();
+        if (leftovers_ == Leftovers::kept && !options_.is_guarded) child_.reset();
+        if (const auto started = report_.check(); !started)
+            return end(std::unexpected(started.error()));
         take(output_);
         if (errors_.end.is_open()) take(errors_);
         end(ProgramResult{status, std::move(output_.text), std::move(errors_.text)});
@@ -132,6 +145,7 @@ private:
 
     /// The output shows where the program hangs.
     void time_out() {
+        if (!may_start_) return end(std::unexpected(may_start_.error()));
         constexpr std::size_t kShownBytes = 700;  // With the rest, it fits into a condition.
         std::string_view shown = errors_.text.empty() ? output_.text : errors_.text;
         // Only whole lines: nobody would recognise a part of a secret.
@@ -161,14 +175,20 @@ private:
         ended_.close(ignored);
         output_.end.close(ignored);
         errors_.end.close(ignored);
-        child_.reset();  // Kills the group if it still runs.
+        report_.pipe.reset();
+        if (!child_) return;
+        child_->kill();
+        KilledPrograms::of_process().keep(options_.arguments, *std::exchange(child_, std::nullopt));
     }
 
     Loop& loop_;
     Duration time_max_;
     std::size_t bytes_max_;
     Done done_;
+    ProcessOptions options_;
+    Outcome<void> may_start_;
     std::optional<ChildProcess> child_;
+    StartReport report_;
     asio::posix::stream_descriptor ended_;
     Pipe output_;
     Pipe errors_;

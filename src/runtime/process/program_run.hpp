@@ -22,6 +22,8 @@ struct ProgramResult {
 /// Runs a program beside other work of the loop. No shell; its input is empty and its standard
 /// error is part of the output; of our environment it gets PATH, HOME and LANG. The whole process
 /// group is killed when the program ends, after `time_max`, and when the handle is destroyed.
+/// It never waits for the program. While a killed run with the same arguments has not ended, the
+/// start is put off, within `time_max`.
 ///
 /// Calls `done` once, never from within the call: with a refusal if the program cannot be started
 /// or takes too long. Not after the end of the handle.
