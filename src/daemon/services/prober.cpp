@@ -130,6 +130,20 @@ std::size_t output_limit_of(const control::ServiceCheck& check) {
                                                        : kCheckOutputBytesMax;
 }
 
+/// The name that a check asks for in the handshake of TLS; empty: that of `server`. `localhost` and
+/// addresses only say where to connect, so there the header Host names the server.
+std::string server_name_of(const control::ServiceCheck& check, const runtime::HttpUrl& server) {
+    if (check.consul) return check.consul->server_name;
+    const bool is_named =
+        to_lower(server.host) != "localhost" && !Endpoint::parse(server.host_and_port());
+    if (!server.is_https || is_named || check.is_certificate_ignored) return "";
+    for (const auto& [name, value] : check.headers) {
+        if (to_lower(name) != "host") continue;
+        if (const auto url = runtime::HttpUrl::parse("https://" + value)) return url->host;
+    }
+    return "";
+}
+
 /// All but its addresses and its guard.
 Outcome<runtime::HttpProbe> http_probe_of(const control::ServiceCheck& check,
                                           const std::string& own) {
@@ -141,10 +155,9 @@ Outcome<runtime::HttpProbe> http_probe_of(const control::ServiceCheck& check,
         .is_insecure = check.is_certificate_ignored,
         .body_bytes_max = output_limit_of(check)};
     for (const auto& [name, value] : check.headers) probe.headers.push_back({name, value});
-    if (check.consul) {
-        probe.body = check.consul->body;
-        probe.server_name = check.consul->server_name;
-    }
+    if (check.consul) probe.body = check.consul->body;
+    probe.server_name = server_name_of(check, probe.url);
+    probe.accepts_url_host = !check.consul;
     return probe;
 }
 
@@ -272,8 +285,9 @@ void Prober::run_grpc(const control::ServiceCheck& check, const std::string& own
         .service = check.target.substr(std::min(slash + 1, check.target.size())),
         .timeout = timeout_of(check),
         .is_insecure = check.is_certificate_ignored,
-        .server_name = check.consul ? check.consul->server_name : "",
-        .check_server = guard_of(std::move(closed))};
+        .server_name = server_name_of(check, *server),
+        .check_server = guard_of(std::move(closed)),
+        .accepts_url_host = !check.consul};
     const auto judge = judge_with(
         done, check.consul
                   ? fmt::format("gRPC check {}{}: success", destination, check.target.substr(slash))

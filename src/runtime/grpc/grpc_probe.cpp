@@ -162,7 +162,8 @@ void probe_grpc(Loop& loop, std::vector<Endpoint> to, GrpcProbe probe,
                                     .is_insecure = probe.is_insecure,
                                     .cure_when_absent = "",
                                     .check_server = probe.check_server},
-                        .server_name = probe.server_name};
+                        .server_name = probe.server_name,
+                        .accepts_url_host = probe.accepts_url_host};
     const Instant deadline = loop.now() + probe.timeout;
     wanted.on_open = [&loop, probe = std::move(probe), done,
                       deadline](std::unique_ptr<Transport> transport) {

@@ -16,6 +16,7 @@ struct GrpcProbe {
     bool is_insecure = false;   ///< Accepts any certificate.
     std::string server_name{};  ///< For SNI, the certificate and `:authority`. Empty: the host.
     decltype(HttpClientOptions::check_server) check_server{};  ///< See there.
+    bool accepts_url_host = false;  ///< The certificate may have that instead of `server_name`.
 };
 
 /// Asks the standard health service of gRPC, and succeeds if that says SERVING. `to` and `done` are

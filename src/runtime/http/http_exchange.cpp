@@ -165,13 +165,17 @@ private:
             wanted_.server_name.empty() ? wanted_.url.host : wanted_.server_name;
         transport_ = tls_ ? make_tls_client_transport(std::move(*socket), tls_, name)
                           : make_plain_transport(std::move(*socket));
+        if (wanted_.accepts_url_host) expect_names(*transport_, {name, wanted_.url.host});
         transport_->handshake(then(&RunningExchange::on_ready));
     }
 
     void on_ready(const error_code& failure) {
         if (failure) {
+            const std::string problem = certificate_problem(*transport_);
+            const std::string reason =
+                problem.empty() ? failure.message() : "certificate verify failed: " + problem;
             return end(refuse(Refusal::Code::forbidden,
-                              fmt::format("no TLS with {}: {}", where(), failure.message()),
+                              fmt::format("no TLS with {}: {}", where(), reason),
                               wanted_.kind == Kind::request
                                   ? "give the certificate of its authority as the CA file, and "
                                     "check that the host is the name in the certificate"

@@ -46,6 +46,7 @@ struct HttpExchange {
     std::string server_name{};  ///< For SNI and the certificate. Empty: the host of the URL.
     std::function<void(std::unique_ptr<Transport>)> on_open{};
     Handshake handshake = Handshake::whole;
+    bool accepts_url_host = false;  ///< The certificate may have that instead of `server_name`.
 };
 
 /// Calls `done` once, never from within the call, and not at all if the loop ends before. Returns a

@@ -20,7 +20,8 @@ void probe_http(Loop& loop, std::vector<Endpoint> to, HttpProbe probe,
                                 .body_bytes_max = probe.body_bytes_max,
                                 .cure_when_absent = "",
                                 .check_server = std::move(probe.check_server)},
-                    .server_name = std::move(probe.server_name)},
+                    .server_name = std::move(probe.server_name),
+                    .accepts_url_host = probe.accepts_url_host},
                    std::move(done));
 }
 

@@ -28,6 +28,7 @@ struct HttpProbe {
     std::string server_name{};  ///< For SNI and the certificate. Empty: the host of the URL.
     std::size_t body_bytes_max = 4096;
     decltype(HttpClientOptions::check_server) check_server{};  ///< See there.
+    bool accepts_url_host = false;  ///< The certificate may have that instead of `server_name`.
 };
 
 /// Reads at most `body_bytes_max` of the body, and follows no redirect. An answer with an error

@@ -13,6 +13,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
+#include "runtime/http/system_authorities.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -100,6 +101,10 @@ private:
     bool has_ended_sending_ = false;
 };
 
+bool verifies_peer(Transport& transport) {
+    return transport.is_tls() && SSL_get_verify_mode(transport.native_tls()) != SSL_VERIFY_NONE;
+}
+
 Outcome<void> check_file(const error_code& failure, std::string_view what, std::string cure) {
     if (!failure) return {};
     ERR_clear_error();
@@ -149,10 +154,28 @@ std::unique_ptr<Transport> make_tls_client_transport(StreamSocket socket, TlsCon
     asio::ip::make_address(host, not_numeric);
     // RFC 6066: the server name indication is only for names, not for addresses.
     if (not_numeric) SSL_set_tlsext_host_name(transport->stream().native_handle(), host.c_str());
-    if (SSL_get_verify_mode(transport->stream().native_handle()) != SSL_VERIFY_NONE) {
-        transport->stream().set_verify_callback(asio::ssl::host_name_verification(host));
-    }
+    expect_names(*transport, {host});
     return transport;
+}
+
+void expect_names(Transport& client, std::vector<std::string> names) {
+    if (!verifies_peer(client)) return;
+    static_cast<TlsTransport&>(client).stream().set_verify_callback(
+        [names = std::move(names)](bool is_trusted, asio::ssl::verify_context& chain) {
+            if (!is_trusted) return false;
+            for (const std::string& name : names) {
+                if (asio::ssl::host_name_verification(name)(true, chain)) return true;
+            }
+            // Asio gives no reason.
+            X509_STORE_CTX_set_error(chain.native_handle(), X509_V_ERR_HOSTNAME_MISMATCH);
+            return false;
+        });
+}
+
+std::string certificate_problem(Transport& client) {
+    if (!verifies_peer(client)) return "";
+    const long result = SSL_get_verify_result(client.native_tls());
+    return result == X509_V_OK ? "" : X509_verify_cert_error_string(result);
 }
 
 Outcome<TlsContext> make_server_tls(const HttpTls& files) {
@@ -185,7 +208,7 @@ Outcome<TlsContext> make_client_tls(Verification verification,
     context->set_verify_mode(asio::ssl::verify_peer);
     error_code failure;
     if (ca_file.empty()) {
-        context->set_default_verify_paths(failure);
+        GV_TRY_VOID(trust_system_authorities(context->native_handle()));
     } else {
         context->load_verify_file(ca_file.string(), failure);
     }

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/error.hpp"
 #include "runtime/http/http_server.hpp"
@@ -70,6 +71,11 @@ std::unique_ptr<Transport> make_tls_server_transport(StreamSocket socket, TlsCon
 /// prove.
 std::unique_ptr<Transport> make_tls_client_transport(StreamSocket socket, TlsContext context,
                                                      const std::string& host);
+/// Before the handshake of such a client: the server may prove any of `names` instead.
+void expect_names(Transport& client, std::vector<std::string> names);
+/// After a failed handshake: OpenSSL's words, such as "certificate has expired". Empty if the
+/// certificate was not the reason.
+[[nodiscard]] std::string certificate_problem(Transport& client);
 
 Outcome<TlsContext> make_server_tls(const HttpTls& files);
 
