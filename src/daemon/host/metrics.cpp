@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/text/controls.hpp"
+#include "base/text/encoding.hpp"
 #include "daemon/host/host.hpp"
 #include "runtime/log.hpp"
 
@@ -31,11 +32,24 @@ void add(MetricRegistry& registry, const std::string& name, const std::string& h
     kept = name.ends_with("_total") ? kept + value : value;
 }
 
+/// Prometheus refuses the whole answer for one byte that is not UTF-8. Each becomes \xNN and not
+/// one replacement character, so that two names of files stay two series.
+std::string with_escaped_bytes(std::string_view value) {
+    std::string text;
+    for (;;) {
+        const std::size_t valid = utf8_prefix_bytes(value);
+        text += value.substr(0, valid);
+        if (valid == value.size()) return text;
+        text += fmt::format("\\x{:02x}", static_cast<unsigned char>(value[valid]));
+        value.remove_prefix(valid + 1);
+    }
+}
+
 std::string exposition_of(const Labels& labels) {
     std::string text;
     for (const auto& [name, value] : labels) {
         text += (text.empty() ? "{" : ",") + name + "=\"";
-        for (const char letter : value) {
+        for (const char letter : with_escaped_bytes(value)) {
             if (letter == '\\' || letter == '"' || letter == '\n') text += '\\';
             text += letter == '\n' ? 'n' : letter;
         }
