@@ -7,6 +7,7 @@
 #include "cli/console.hpp"
 #include "cli/run.hpp"
 #include "daemon/settings/invitation.hpp"
+#include "runtime/crash_report.hpp"
 
 namespace {
 
@@ -32,6 +33,7 @@ void hide_secrets(std::span<char*> arguments) {
 }  // namespace
 
 int main(int argument_count, char** arguments) {
+    grapevine::runtime::report_crashes();
     const std::vector<std::string> given(arguments + 1, arguments + argument_count);
     hide_secrets({arguments + 1, given.size()});
     auto console = grapevine::cli::console_of_process();

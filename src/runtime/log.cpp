@@ -54,7 +54,6 @@ std::string line_of(Format format, Level level, std::string_view area, std::stri
 struct Output {
     std::mutex mutex;
     std::function<void(std::string_view)> sink;  ///< Empty: standard error.
-    Format format = Format::text;
 };
 
 // Never destroyed: threads and destructors may log until the very end of the process.
@@ -73,6 +72,7 @@ LineQueue& standard_error() {
 }
 
 std::atomic<Level> g_level = Level::info;
+std::atomic<Format> g_format = Format::text;
 
 }  // namespace
 
@@ -90,8 +90,11 @@ std::optional<Format> parse_format(std::string_view text) {
 
 void configure(Level level, Format format) {
     g_level = level;
-    const std::scoped_lock lock(output().mutex);
-    output().format = format;
+    g_format = format;
+}
+
+Format configured_format() {
+    return g_format;
 }
 
 void redirect(std::function<void(std::string_view)> sink) {
@@ -115,7 +118,7 @@ void write(Level level, std::string_view area, std::string_view message) {
     if (!is_enabled(level)) return;
     Output& out = output();
     const std::scoped_lock lock(out.mutex);
-    std::string line = with_visible_controls(line_of(out.format, level, area, message));
+    std::string line = with_visible_controls(line_of(g_format, level, area, message));
     if (out.sink) return out.sink(line);
     line += '\n';
     standard_error().push(std::move(line));

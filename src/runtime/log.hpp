@@ -30,6 +30,8 @@ std::optional<Format> parse_format(std::string_view text);
 
 /// Sets the lowest level that is written, and the format. Initially info and text. Any thread.
 void configure(Level level, Format format);
+/// Safe in a signal handler.
+[[nodiscard]] Format configured_format();
 
 /// Passes complete lines, without the line feed, to `sink` instead of stderr. An empty function
 /// restores stderr. For tests. `sink` runs under a lock and must not log.

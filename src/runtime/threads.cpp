@@ -7,6 +7,8 @@
 #include <system_error>
 #include <utility>
 
+#include "runtime/crash_report.hpp"
+
 namespace grapevine::runtime {
 namespace {
 
@@ -23,7 +25,10 @@ Outcome<std::jthread> start_thread(std::move_only_function<void()> task) {
         return std::unexpected(no_room(std::make_error_code(std::errc(EAGAIN))));
     }
     try {
-        return std::jthread(std::move(task));
+        return std::jthread([task = std::move(task)]() mutable {
+            const CrashStack stack;
+            task();
+        });
     } catch (const std::system_error& failure) {
         return std::unexpected(no_room(failure.code()));
     }
