@@ -89,6 +89,20 @@ def test_a_dead_disk_stops_neither_protocol_nor_api():
             reader.close()
 
 
+def test_a_refused_change_of_an_overlay_is_not_written_later() -> None:
+    with tempfile.TemporaryDirectory(prefix="gv-dead-") as folder, \
+            Disk(pathlib.Path(folder), cluster(1).pop("d1")) as disk:
+        one, path = disk.agent, "/v1/overlays/made"
+        one.ask("POST", "/v1/overlays", {"name": "made", "bind": "127.0.0.1:0"})
+        disk.flag.touch()
+        check(one.ask("PATCH", path, {"labels": {"late": "1"}}).status == 503, "it is refused")
+        disk.flag.unlink()
+        one.stop()
+        one.start()
+        [member] = one.ask("GET", f"{path}/members").json["members"]
+        check("late" not in member["labels"], "and has no effect after a restart", member)
+
+
 def test_a_refused_increment_does_not_count_and_one_with_an_id_counts_once():
     with tempfile.TemporaryDirectory(prefix="gv-dead-") as folder, \
             Disk(pathlib.Path(folder), cluster(1).pop("d1")) as disk:

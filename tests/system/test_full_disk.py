@@ -90,6 +90,24 @@ class FullDisk(unittest.TestCase):
         (self.disk / "filler").unlink()
         self.assertTrue(until(lambda: self.one.run("state", "put", "after", "a")[0] == 0))
 
+    def test_a_refused_change_or_removal_of_an_overlay_has_no_effect(self) -> None:
+        def own_member() -> tuple[str, object]:
+            answer = self.ok(self.one.run("members", "--overlay", "made", "--json"))
+            [member] = json.loads(answer)["members"]
+            return member["name"], member["labels"]
+
+        self.ok(self.one.run("overlay", "create", "made", "--bind", "127.0.0.1:0"))
+        self.fill()
+        for number in range(200):
+            before = own_member()
+            if self.one.run("overlay", "change", "made", "--label", f"try={number}")[0] != 0:
+                break
+        self.assertEqual(own_member(), before)
+        # Another name opens the overlay again.
+        for command in (("change", "made", "--member-name", "other"), ("remove", "made")):
+            self.assertRegex(self.one.run("overlay", *command)[2], "full|space")
+            self.assertEqual(own_member(), before)
+
     def test_is_told_and_survived(self):
         acknowledged = {}
         for number in range(5):

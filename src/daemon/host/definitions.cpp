@@ -48,6 +48,25 @@ void drop_invalid_seeds(control::OverlaySpec& spec) {
     if (spec.seeds->size() > kSeedsMax) spec.seeds->resize(kSeedsMax);
 }
 
+storage::Batch batch_defining(const control::OverlaySpec& spec) {
+    control::OverlaySpec kept = spec;
+    kept.protocol.reset();  // Only native ones are stored, always without this field.
+    control::OverlaySpec added;
+    added.name = spec.name;
+    std::swap(added.admission, kept.admission);
+    std::swap(added.ticket, kept.ticket);
+    storage::Batch batch = one(kOverlaysBucket, spec.name, to_bytes(api::encode(kept)));
+    batch.writes.push_back({kAdmissionBucket, spec.name, std::nullopt});
+    if (added.admission || added.ticket) batch.writes.back().value = to_bytes(api::encode(added));
+    return batch;
+}
+
+storage::Batch batch_withdrawing(const std::string& overlay) {
+    storage::Batch batch = one(kOverlaysBucket, overlay, std::nullopt);
+    batch.writes.push_back({kAdmissionBucket, overlay, std::nullopt});
+    return batch;
+}
+
 }  // namespace
 
 Outcome<std::vector<control::OverlaySpec>> Definitions::load(std::vector<std::string>& damaged) {
@@ -72,22 +91,27 @@ Outcome<std::vector<control::OverlaySpec>> Definitions::load(std::vector<std::st
 }
 
 Outcome<void> Definitions::save(const control::OverlaySpec& spec) {
-    control::OverlaySpec kept = spec;
-    kept.protocol.reset();  // Only native ones are stored, always without this field.
-    control::OverlaySpec added;
-    added.name = spec.name;
-    std::swap(added.admission, kept.admission);
-    std::swap(added.ticket, kept.ticket);
-    storage::Batch batch = one(kOverlaysBucket, spec.name, to_bytes(api::encode(kept)));
-    batch.writes.push_back({kAdmissionBucket, spec.name, std::nullopt});
-    if (added.admission || added.ticket) batch.writes.back().value = to_bytes(api::encode(added));
-    return store_.apply(batch);
+    return store_.apply(batch_defining(spec));
+}
+
+void Definitions::restore(const std::string& overlay,
+                          const std::optional<control::OverlaySpec>& former) {
+    store_.write(former ? batch_defining(*former) : batch_withdrawing(overlay),
+                 [overlay](const Outcome<void>& written) {
+                     if (written) return;
+                     runtime::log::warn(
+                         "store", "overlay '{}': its former settings were not written again: {}",
+                         overlay, describe(written.error()));
+                 });
+}
+
+Outcome<void> Definitions::withdraw(const std::string& overlay) {
+    return store_.apply(batch_withdrawing(overlay));
 }
 
 Outcome<void> Definitions::erase(const std::string& overlay) {
-    GV_TRY_VOID(store_.apply(one(kKeysBucket, overlay, std::nullopt)));
-    storage::Batch batch = one(kOverlaysBucket, overlay, std::nullopt);
-    batch.writes.push_back({kAdmissionBucket, overlay, std::nullopt});
+    storage::Batch batch = batch_withdrawing(overlay);
+    batch.writes.push_back({kKeysBucket, overlay, std::nullopt});
     batch.writes.push_back({kRetiredBucket, overlay, std::nullopt});
     return store_.apply(batch);
 }

@@ -21,6 +21,11 @@ public:
     /// Adds the names of overlays that cannot be read to `damaged`.
     Outcome<std::vector<control::OverlaySpec>> load(std::vector<std::string>& damaged);
     Outcome<void> save(const control::OverlaySpec& spec);
+    /// Undoes a `save` or a `withdraw`, also a refused one, which a stalled disk may still perform.
+    /// It does not wait, and logs a failure. `former` is absent if there was no definition.
+    void restore(const std::string& overlay, const std::optional<control::OverlaySpec>& former);
+    /// Removes only what `save` has written.
+    Outcome<void> withdraw(const std::string& overlay);
     Outcome<void> erase(const std::string& overlay);
 
     /// The key for an overlay of the configuration file without keys; created at the first call.

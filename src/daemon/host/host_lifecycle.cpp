@@ -336,24 +336,21 @@ void Host::change(const std::string& name, const OverlayLayers& next, Shown repl
     }
     const control::OverlaySpec before = entry.spec;
     const OverlayLayers former = entry.layers;
-    entry.define(next);
-    const auto put_back = [this, name, former, reply](const Refusal& refusal) {
-        overlays_.at(name).define(former);
-        reply(std::unexpected(refusal));
-    };
     const bool must_save =
         next.stored && (!former.stored || overlay_change(*former.stored, *next.stored).is_any);
-    const auto keep = [this, stored = must_save ? next.stored : std::nullopt, reply,
-                       put_back](const Outcome<control::OverlayView>& changed) {
-        if (!changed) return put_back(changed.error());
-        const auto saved = stored ? definitions_.save(*stored) : Outcome<void>();
-        if (!saved) return put_back(saved.error());
-        reply(changed);
+    const auto save = [this, name, must_save, stored = next.stored, old = former.stored] {
+        auto saved = must_save ? definitions_.save(*stored) : Outcome<void>();
+        if (!saved) definitions_.restore(name, old);
+        return saved;
     };
     const std::vector<std::string_view> needing_restart =
         overlay_change(before, after).needing_restart;
     if (entry.state == OverlayState::running && needing_restart.empty()) {
+        // Only the disk can refuse such a change, and other members see it at once.
+        const auto saved = save();
+        if (saved) entry.define(next);
         closed([] {});
+        if (!saved) return reply(std::unexpected(saved.error()));
         // Native overlays are opened again for another retention, and report it themselves.
         if (is_gossiperl(after)) entry.log->limit(loop_.now(), retention_of(after));
         entry.company->expect(static_cast<std::size_t>(after.wait_for.value_or(1)));
@@ -367,25 +364,29 @@ void Host::change(const std::string& name, const OverlayLayers& next, Shown repl
                 static_cast<OverlayPump&>(overlay).change(before, after);
                 return overlay.view();
             },
-            [this, name, keep](Outcome<control::OverlayView> changed) {
+            [this, name, reply](Outcome<control::OverlayView> changed) {
                 complete_view(changed, name);
-                keep(changed);
+                reply(changed);
             });
     }
     if (!needing_restart.empty()) {
         runtime::log::info("overlay", "'{}' is opened again, with other settings: {}", name,
                            fmt::join(needing_restart, ", "));
     }
-    const auto open_again = [this, name, former, keep, put_back] {
-        launcher_.open(name, [this, name, former, keep,
-                              put_back](const Outcome<control::OverlayView>& opened) {
-            if (opened) return keep(opened);
-            // The new settings do not work: restore the previous ones.
-            overlays_.at(name).define(former);
-            launcher_.open(name, [put_back, refusal = opened.error()](
-                                     const Outcome<control::OverlayView>&) { put_back(refusal); });
-        });
+    entry.define(next);
+    const auto go_back = [this, name, former, reply](const Refusal& refusal) {
+        overlays_.at(name).define(former);
+        launcher_.open(name, [reply, refusal](const auto&) { reply(std::unexpected(refusal)); });
     };
+    const Shown keep = [this, name, save, go_back, reply](const auto& opened) {
+        // Store only what works: a definition that cannot be opened would fail at every start.
+        if (!opened) return go_back(opened.error());
+        const auto saved = save();
+        if (saved) return reply(opened);
+        launcher_.close(name, Farewell::no, [go_back, saved] { go_back(saved.error()); });
+        overlays_.at(name).state = OverlayState::starting;
+    };
+    const auto open_again = [this, name, keep] { launcher_.open(name, keep); };
     launcher_.close(name, Farewell::no, [closed, open_again] { closed(open_again); });
     entry.state = OverlayState::starting;
 }
@@ -394,6 +395,12 @@ void Host::remove_overlay(const std::string& name, control::Reply<void> reply) {
     in_turn(name, without_view(std::move(reply)), [this, name](const Shown& removed) {
         const auto entry = overlays_.find_changeable(name, "remove");
         if (!entry) return removed(std::unexpected(entry.error()));
+        // Otherwise a full disk would take the host out of the overlay until its next start.
+        const auto& stored = (*entry)->layers.stored;
+        if (const auto gone = stored ? definitions_.withdraw(name) : Outcome<void>(); !gone) {
+            definitions_.restore(name, stored);
+            return removed(std::unexpected(gone.error()));
+        }
         launcher_.remove(name, [removed](const Outcome<void>& erased) {
             if (!erased) return removed(std::unexpected(erased.error()));
             removed(control::OverlayView());
