@@ -108,6 +108,15 @@ Duration read_stop_timeout(const boost::json::value& config) {
                               std::chrono::seconds(seconds < 0 ? kDay : std::min(seconds, kDay)));
 }
 
+TextMap read_texts(const boost::json::object& table) {
+    TextMap texts;
+    for (const auto& entry : table) {
+        if (const auto* const text = entry.value().if_string())
+            texts.emplace(entry.key(), std::string_view(*text));
+    }
+    return texts;
+}
+
 void read_network(Container& read, const boost::json::value& inspected) {
     const boost::json::value& host = value_at(inspected, "HostConfig");
     const boost::json::value& settings = value_at(inspected, "NetworkSettings");
@@ -146,12 +155,10 @@ Container read_container(const boost::json::value& inspected) {
                    .stop_timeout = read_stop_timeout(config),
                    .exit_code = number_at(state, "ExitCode"),
                    .is_out_of_memory = truth_at(state, "OOMKilled"),
+                   .removes_itself = truth_at(value_at(inspected, "HostConfig"), "AutoRemove"),
+                   .labels = read_texts(table_at(config, "Labels")),
                    .ports = read_ports(inspected)};
     read.run = fmt::format("{} {}", read.pid, string_at(state, "StartedAt"));
-    for (const auto& label : table_at(config, "Labels")) {
-        if (const auto* const text = label.value().if_string())
-            read.labels.emplace(label.key(), std::string_view(*text));
-    }
     for (const boost::json::value& each : items_at(config, "Env")) {
         const std::string_view line = each.is_string() ? std::string_view(each.get_string()) : "";
         const std::size_t sign = line.find('=');
@@ -218,7 +225,8 @@ Event read_event(std::string_view line) {
             .kind = kKinds.contains(action) ? kKinds.at(action) : other,
             .signal = read_signal(string_at(attributes, "signal")).value_or(0),
             .exit_code = parse_number<std::uint16_t>(string_at(attributes, "exitCode")).value_or(0),
-            .at = {std::max<std::int64_t>(number_at(event, "timeNano"), 0) / 1'000'000}};
+            .at = {std::max<std::int64_t>(number_at(event, "timeNano"), 0) / 1'000'000},
+            .attributes = action == "die" ? read_texts(table_at(actor, "Attributes")) : TextMap()};
 }
 
 }  // namespace grapevine::containers

@@ -65,6 +65,7 @@ struct Container {
     Duration stop_timeout = kStopTimeoutMin;
     std::int64_t exit_code = 0;
     bool is_out_of_memory = false;
+    bool removes_itself = false;  ///< `--rm`.
     TextMap labels{};
     TextMap variables{};  ///< Only those that begin with SERVICE_.
     Network network = Network::own;
@@ -97,6 +98,7 @@ struct Event {
     int signal = 0;  ///< Podman does not name it.
     std::int64_t exit_code = 0;
     WallTime at{};
+    TextMap attributes{};  ///< Only of `die`: the labels of the container, its "name", and more.
 };
 /// Of a line of `GET /events`.
 [[nodiscard]] Event read_event(std::string_view line);

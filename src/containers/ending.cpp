@@ -150,9 +150,25 @@ void Ending::replay(Instant epoch, std::string_view events, EngineKind kind) {
 std::optional<Refusal> Ending::problem(Instant now) const {
     if (!crash_ || now < crash_->first_at + kPatience || now >= crash_ends_at())
         return std::nullopt;
-    return Refusal{.message = fmt::format("it has crashed with exit code {}{}", crash_->code,
-                                          crash_->is_out_of_memory ? ", out of memory" : ""),
+    return Refusal{.message = crash_->message(),
                    .cure = "read its log; this ends when it has run for a minute, or is removed"};
+}
+
+std::optional<Refusal> Ending::problem_after_removal(EngineKind kind) const {
+    if (!crash_) return std::nullopt;
+    // Podman has no event for the signal of `rm -f`.
+    const bool may_be_forced = was_killed_ || kind != EngineKind::docker;
+    if (crash_->code == exit_code_of(kSigkill) && !crash_->is_out_of_memory && may_be_forced)
+        return std::nullopt;
+    return Refusal{.message = crash_->message() + ", and the engine has removed it",
+                   .cure =
+                       "run it without --rm to keep its log; this ends when a new container of its "
+                       "service has run for a minute, or 'grapevine containers' restarts"};
+}
+
+std::string Ending::Crash::message() const {
+    return fmt::format("it has crashed with exit code {}{}", code,
+                       is_out_of_memory ? ", out of memory" : "");
 }
 
 Instant Ending::next_change(Instant now) const {

@@ -49,7 +49,9 @@ public:
     /// It has got a signal to end. That is over if it outlives its stop timeout.
     [[nodiscard]] bool is_signalled(Instant now) const { return now < signalled_until_; }
     [[nodiscard]] std::optional<Refusal> problem(Instant now) const;
-    /// When one of these two changes, or the verdict about its end may be forgotten.
+    /// The same for a container that is gone. `rm -f` is no crash.
+    [[nodiscard]] std::optional<Refusal> problem_after_removal(EngineKind kind) const;
+    /// When `is_signalled` or `problem` changes, or the verdict about its end may be forgotten.
     [[nodiscard]] Instant next_change(Instant now) const;
 
 private:
@@ -58,6 +60,8 @@ private:
         Instant first_at{};
         Instant calm_since{};  ///< Its last end or start.
         bool is_out_of_memory = false;
+
+        [[nodiscard]] std::string message() const;
     };
 
     [[nodiscard]] bool is_clean(std::int64_t code) const;

@@ -59,6 +59,9 @@ void Inventory::event(Instant now, std::string_view line) {
     const Event event = read_event(line);
     Entry* const entry = entry_of(event.container);
     if (entry == nullptr) return;
+    // A program that fails at its start can be gone before the engine has described it.
+    if (entry->name.empty() && event.attributes.contains("name"))
+        identify(*entry, {.name = event.attributes.at("name"), .labels = event.attributes});
     entry->ending.event(now, event, kind_);
     entry->inspect_at = std::min(entry->inspect_at, now);
     entry->again_at = now + kSecondLook;
@@ -140,12 +143,7 @@ void Inventory::inspected(Instant now, const std::string& id,
     Entry& entry = entries_.at(id);
     const Instant failing_since = std::min(now, std::exchange(entry.failing_since, kNever));
     if (answer) return take_description(now, id, read_container(*answer));
-    if (answer.error().code == Refusal::Code::not_found) {
-        entry.ended_run.clear();
-        entry.ending = {};
-        update(now, id, {});
-        return end_inspection(now, entry, std::nullopt);
-    }
+    if (answer.error().code == Refusal::Code::not_found) return take_absence(now, id);
     entry.failing_since = failing_since;
     entry.inspect_at = std::min(entry.inspect_at, now + kRetryPause);
     if (now < failing_since + kPatience) return end_inspection(now, entry, entry.failure);
@@ -155,11 +153,56 @@ void Inventory::inspected(Instant now, const std::string& id,
                 .cure = "try 'docker inspect' or 'podman inspect', and read the engine's log"});
 }
 
+void Inventory::identify(Entry& entry, const Container& container) {
+    const auto specs = instances_of(resolved(container), engine_);
+    if (!specs && specs.error().code == Refusal::Code::not_found) return;
+    entry.name = container.name;
+    if (specs) {
+        entry.service = specs->front().name;
+    } else if (const auto label = container.labels.find("grapevine.name");
+               label != container.labels.end()) {
+        entry.service = label->second;
+    } else if (entry.service.empty()) {
+        entry.service = container.name;
+    }
+}
+
+void Inventory::take_absence(Instant now, const std::string& id) {
+    Entry& entry = entries_.at(id);
+    entry.ended_run.clear();
+    entry.gone_at = std::min(entry.gone_at, now);
+    update(now, id, {});
+    if (now < entry.gone_at + kPatience && !entry.name.empty()) {
+        // The events that explain its end may still be on their way.
+        entry.inspect_at = std::min(entry.inspect_at, entry.gone_at + kPatience);
+    } else if (const auto problem = std::exchange(entry.ending, {}).problem_after_removal(kind_);
+               problem && entry.removes_itself && !entry.name.empty()) {
+        std::erase_if(removed_crashes_,
+                      [&](const auto& old) { return old.service == entry.service; });
+        if (removed_crashes_.size() == kRemovedCrashesMax)
+            removed_crashes_.erase(removed_crashes_.begin());
+        removed_crashes_.push_back({entry.name, entry.service, *problem, entry.gone_at});
+        has_changed_ = true;
+    }
+    end_inspection(now, entry, std::nullopt);
+}
+
+Instant Inventory::end_of(const RemovedCrash& crash) const {
+    Instant end = crash.gone_at + Ending::kCrashMemory;
+    for (const auto& [id, entry] : entries_) {
+        // A quick replacement can be listed before the removal is noticed.
+        const bool is_new =
+            entry.has_instances() && entry.listed_since + kPatience >= crash.gone_at;
+        if (is_new && (entry.service == crash.service || entry.name == crash.container))
+            end = std::min(end, entry.listed_since + Ending::kRecovery);
+    }
+    return end;
+}
+
 void Inventory::take_description(Instant now, const std::string& id, Container read) {
     Entry& entry = entries_.at(id);
-    if (const auto specs = instances_of(resolved(read), engine_);
-        specs || specs.error().code != Refusal::Code::not_found)
-        entry.name = read.name;
+    identify(entry, read);
+    entry.removes_itself = read.removes_itself;
     if (entry.name.empty()) entry.ending = {};
     const auto question =
         entry.name.empty() ? std::nullopt : entry.ending.inspected(now, epoch_, read, kind_);
@@ -220,6 +263,7 @@ void Inventory::derive_instances(Instant now, const std::string& id) {
     has_changed_ = true;
     const std::string run = entry.has_instances() ? container.run : "";
     if (std::exchange(entry.watched_run, run) == run) return;
+    entry.listed_since = now;
     entry.is_watched = false;
     outbox_.push(Watch{id, entry.has_instances() ? container.pid : 0});
 }
@@ -254,6 +298,8 @@ void Inventory::advance(Instant now) {
         if (now >= entry.again_at)
             entry.inspect_at = std::min(entry.inspect_at, std::exchange(entry.again_at, kNever));
     }
+    has_changed_ |=
+        std::erase_if(removed_crashes_, [&](const auto& one) { return now >= end_of(one); }) > 0;
     // The oldest first, so that containers which fail slowly do not keep the others waiting.
     const auto due_at = [](const auto& one) { return one.second.due_at(); };
     for (; is_subscribed_ && inspections_ < kInspectionsMax; ++inspections_) {
@@ -276,6 +322,7 @@ void Inventory::advance(Instant now) {
 
 Instant Inventory::deadline() const {
     Instant earliest = std::min({subscribe_at_, drop_unwatched_at_, stops_due_at()});
+    for (const RemovedCrash& crash : removed_crashes_) earliest = std::min(earliest, end_of(crash));
     if (!is_subscribed_) return earliest;
     if (!is_listing_) earliest = std::min(earliest, list_at_);
     for (const auto& [id, entry] : entries_) {
@@ -305,6 +352,8 @@ std::optional<Wanted> Inventory::take_wanted() {
             wanted.problems.emplace(name, entry.instances.error());
         }
     }
+    for (const RemovedCrash& crash : removed_crashes_)
+        wanted.problems.emplace(crash.container, crash.problem);
     return wanted;
 }
 

@@ -110,8 +110,12 @@ private:
     struct Entry {
         Container container{};
         Outcome<std::vector<control::ServiceSpec>> instances{};
-        std::string name{};  ///< Empty unless it has asked to be listed. It outlasts the end.
+        std::string name{};     ///< Empty unless it has asked to be listed. It outlasts the end.
+        std::string service{};  ///< The same for a container that replaces it.
         Ending ending{};
+        Instant listed_since{};            ///< Of this run.
+        Instant gone_at = kNever;          ///< Since when the engine does not know it.
+        bool removes_itself = true;        ///< Also if it is gone before its first inspection.
         std::optional<Refusal> failure{};  ///< The crash, or why inspections fail.
         Instant failing_since = kNever;
         /// Its process has ended, though the engine may still say that it runs.
@@ -128,6 +132,14 @@ private:
         [[nodiscard]] Instant due_at() const { return is_inspecting ? kNever : inspect_at; }
     };
 
+    /// It outlasts the entry of its container, as under `--rm`.
+    struct RemovedCrash {
+        std::string container;
+        std::string service;
+        Refusal problem;
+        Instant gone_at;
+    };
+
     /// Null at the limit.
     Entry* entry_of(const std::string& id);
     /// Null if it has none, or that is unknown.
@@ -135,6 +147,10 @@ private:
     /// With the network that it shares.
     [[nodiscard]] Container resolved(const Container& container);
     void take_description(Instant now, const std::string& id, Container read);
+    /// Sets `name` and `service`, if the container asks to be listed.
+    void identify(Entry& entry, const Container& container);
+    void take_absence(Instant now, const std::string& id);
+    [[nodiscard]] Instant end_of(const RemovedCrash& crash) const;
     void end_inspection(Instant now, Entry& entry, std::optional<Refusal> failure);
     void update(Instant now, const std::string& id, Container container);
     void derive_instances(Instant now, const std::string& id);
@@ -144,6 +160,7 @@ private:
     std::string engine_;
     Duration linger_;
     std::map<std::string, Entry> entries_;
+    std::vector<RemovedCrash> removed_crashes_;  ///< The last of each service, the oldest first.
     Outbox<Action> outbox_;
     std::optional<Refusal> problem_;
     EngineKind kind_ = EngineKind::docker;

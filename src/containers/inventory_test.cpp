@@ -255,6 +255,54 @@ TEST_F(Engine, a_loop_of_crashes_is_a_problem_until_the_container_has_run_for_a_
     EXPECT_TRUE(wanted.problems.empty());
 }
 
+TEST_F(Engine, a_crash_under_rm_is_a_problem_until_a_new_container_has_run_for_a_minute) {
+    const auto ids = {"crashed", "done", "forced", "killed", "stopped"};
+    for (const char* id : ids) {
+        start(id, 7, id);
+        running[id].as_object()["HostConfig"] = json::object{{"AutoRemove", true}};
+    }
+    start("sibling", 7, "crashed");
+    pass(1min);
+    for (const char* id : ids) {
+        running.erase(id);
+        inventory.process_ended(now, id);
+    }
+    pass(1s);
+    notify("forced", "kill", kSigkill);
+    notify("stopped", "kill", kSigterm);
+    for (const char* id : {"forced", "killed"}) notify(id, "die", 137);
+    for (const char* id : {"crashed", "stopped"}) notify(id, "die", 3);
+    notify("done", "die", 0);
+    pass(1h);
+    start("new", 8, "crashed");
+    notify("new");
+    pass(Ending::kRecovery - 1ms);
+    EXPECT_EQ(failing(), "crashed killed ");
+    pass(1ms);
+    EXPECT_EQ(failing(), "killed ");
+    pass(Ending::kCrashMemory - 1h);
+    EXPECT_EQ(failing(), "");
+}
+
+TEST_F(Engine, crashes_before_the_first_inspection_count_once_for_a_service_up_to_the_limit) {
+    const auto crash = [&](const std::string& id, const std::string& label, std::size_t service) {
+        inventory.event(
+            now,
+            fmt::format(R"({{"Type": "container", "Action": "die", "Actor": {{"ID": "{0}", )"
+                        R"("Attributes": {{"name": "{0}", "exitCode": "1", "{1}": "s{2}"}}}}}})",
+                        id, label, service));
+        pass(Inventory::kPatience);
+    };
+    settle();
+    for (const char* id : {"first", "second"}) crash(id, "grapevine.name", 0);
+    crash("plain", "other", 0);
+    EXPECT_EQ(failing(), "second ");
+    for (std::size_t each = 1; each <= kRemovedCrashesMax; ++each)
+        crash(std::to_string(each), "grapevine.name", each);
+    EXPECT_EQ(wanted.problems.size(), kRemovedCrashesMax);
+    EXPECT_FALSE(wanted.problems.contains("second"));
+}
+
 TEST_F(Engine, other_ends_are_no_crashes) {
     for (const char* id : {"0", "130", "143", "early", "late", "removed", "plain"}) start(id);
     running["plain"].at("Config") = nullptr;

@@ -12,6 +12,9 @@ inline constexpr std::size_t kContainersMax = 4096;
 /// Ended containers that are searched for crashes after each connection to the engine.
 /// At the limit: older ones are not looked at.
 inline constexpr std::size_t kEndedContainersMax = 512;
+/// Services with a crashed container that the engine has removed.
+/// At the limit: the oldest crash is forgotten.
+inline constexpr std::size_t kRemovedCrashesMax = 64;
 /// Drains whose container is remembered.
 /// At the limit: the oldest is forgotten, and only its time tells whether it is a container's own.
 inline constexpr std::size_t kContainerDrainsMax = 1024;

@@ -317,6 +317,28 @@ def test_crashes_are_problems_and_other_ends_are_not() -> None:
         becomes("they end with their containers", lambda: hosts[1].daemon.run("status")[0], 0)
 
 
+def test_a_crash_under_rm_is_a_crash() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        host = hosts[0]
+
+        def start(name: str, script: str) -> None:
+            host.run(ENGINE, "run", "--detach", "--rm", "--pull=never", f"--name={name}",
+                     "--publish=80", f"--label=grapevine.name={name}", "busybox", "sh", "-c",
+                     script)
+
+        for name in ("stopped", "removed", "late"):
+            start(name, "trap 'exit 3' HUP; httpd -f & wait")
+            becomes("", lambda: host.listed(name), {name: "passing"})
+        host.run(ENGINE, "stop", "-t", "1", "stopped")
+        host.run(ENGINE, "rm", "--force", *(["--time=0"] * (ENGINE == "podman")), "removed")
+        start("done", "exit 0")
+        start("early", "exit 4")
+        host.run(ENGINE, "kill", "--signal=HUP", "late")
+        becomes("another host names the crashes, and no other end", lambda: set(re.findall(
+            r"'(\w+)': it has crashed with exit code (\d+), and the engine has removed it",
+            " ".join(hosts[1].daemon.run("status")[1].split()))), {("early", "4"), ("late", "3")})
+
+
 def test_each_kind_of_network_gives_an_address_that_works_or_a_cure() -> None:
     with three_hosts(1, *SLOW_DEATHS) as hosts:
         host = hosts[0]
