@@ -153,6 +153,11 @@ constexpr ConditionRule kConditionRules[] = {
      "a service is looked up here, and none of its instances fits the order of its policy",
      "compare the zones and tags of the policy with `grapevine service show NAME`, and "
      "correct them"},
+    {ConditionKind::port_unreachable, "port_unreachable", Severity::warning,
+     ConditionScope::overlay,
+     "programs on this host read the service, and for 30 seconds this host has not reached the TCP "
+     "port of an instance that its own daemon reports as working",
+     "open the port in the firewall; on a host that need not reach it, set `slow_probe` to `off`"},
     {ConditionKind::register_crowded, "register_crowded", Severity::warning,
      ConditionScope::overlay,
      "the register of hosts is three quarters full; when it is full, no invitation admits a host",
@@ -189,8 +194,10 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::service_on_loopback, "service_on_loopback", Severity::warning,
      ConditionScope::overlay,
      "a service of this host has a loopback address, and a living member has an address "
-     "that is not one of this machine",
-     "register it without an address, and set `advertise` to an address that they reach"},
+     "that is not one of this machine; or its program listens only on loopback, and callers get "
+     "another address",
+     "register it without an address, set `advertise` to an address that they reach, and let the "
+     "program listen there"},
     {ConditionKind::services_unpublished, "services_unpublished", Severity::error,
      ConditionScope::overlay,
      "the shared map does not take the services of this host, so others see them as they "

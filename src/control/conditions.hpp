@@ -49,6 +49,7 @@ enum class ConditionKind : std::uint8_t {
     overlay_stopped,
     policy_disputed,
     policy_unmatched,
+    port_unreachable,
     register_crowded,
     reload_failed,
     reserve_in_use,

@@ -96,9 +96,21 @@ inline constexpr std::size_t kPublishedCheckBytesMax = 512;
 /// The interval and the timeout of a health check that a host runs for a silent daemon.
 /// At the limit: this time is used.
 inline constexpr std::uint64_t kPublishedCheckMsMax = 60'000;
-/// Connections that one host opens in a second to the instances of silent daemons.
+/// Connections that one host opens in a second to probe the instances of other hosts.
 /// At the limit: the others are asked later.
 inline constexpr std::size_t kPortProbesPerSecondMax = 50;
+/// Those of them that are slow probes. Each can need an entry in the table of neighbours.
+/// At the limit: each port is probed less often.
+inline constexpr std::size_t kSlowProbesPerSecondMax = 10;
+/// Changed instances that the slow probe handles in a second, and likewise those that are due.
+/// At the limit: the others wait for the next second.
+inline constexpr std::size_t kSlowInstancesPerTickMax = 200;
+/// Ports of a service's former instances of which a host remembers that it has reached them.
+/// At the limit: the oldest is forgotten. If it returns and is blocked, that is only a warning.
+inline constexpr std::size_t kFormerPortsMax = 64;
+/// Instances of this host about whose listeners the kernel is asked in a second.
+/// At the limit: the others wait for the next second.
+inline constexpr std::size_t kListenerLooksPerTickMax = 16;
 /// Zones whose distance one host remembers, for the policy `near`.
 /// At the limit: the farthest is forgotten, and comes after all others.
 inline constexpr std::size_t kOrderedZonesMax = 256;

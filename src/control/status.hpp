@@ -261,6 +261,7 @@ struct InstanceDiagnosis {
     ProblemDetail detail;
     std::string zone{};
     InstanceState state = InstanceState::starting;
+    bool is_tcp = false;  ///< Its port is known to be one of TCP.
 };
 
 struct ServiceDiagnosis {

@@ -131,6 +131,11 @@ void Keeper::tick(const Surroundings& surroundings) {
         driver_.contact(address);
     // First, so that the status has the choices of this moment.
     advance();
+    readers_.slow_probes().set_enabled(surroundings.has_slow_probe &&
+                                       surroundings.reserve_time != Duration::zero() &&
+                                       !registry_.follower().obstacle());
+    run_slow_probes();
+    look_at_own_ports();
     readers_.tick(status_.absent(), [this](const std::string& name) { return waiting_.has(name); });
     status_.tick(surroundings);
     advance();
@@ -333,6 +338,7 @@ void Keeper::add_counters(std::vector<std::pair<std::string, std::uint64_t>>& co
     counters.emplace_back("service_catalogue_repairs_total", registry_.follower().repairs());
     counters.emplace_back("service_failovers_total", registry_.selector().failovers_begun());
     counters.emplace_back("service_port_probes_total", registry_.selector().probes_begun());
+    counters.emplace_back("service_slow_probes_total", readers_.slow_probes().begun());
     counters.emplace_back("paths_silent", registry_.selector().silent_hosts());
     counters.emplace_back("history_entries", status_.stored().size());
     counters.emplace_back("history_bytes", status_.stored().bytes());

@@ -16,6 +16,7 @@
 #include "keeper/readers.hpp"
 #include "keeper/reporter.hpp"
 #include "keeper/rights.hpp"
+#include "service/own_ports.hpp"
 #include "service/registry.hpp"
 
 namespace grapevine::keeper {
@@ -113,6 +114,7 @@ public:
         registry_.add_conditions(driver_.now(), found);
         status_.add_conditions(found);
         readers_.add_conditions(overlay_, found);
+        own_ports_.add_conditions(overlay_, found);
     }
     void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
     /// For reports, and for the checkers of the simulator.
@@ -146,6 +148,8 @@ private:
     void watch(const service::LocalServices::Watch& watch);
     void run_check(const service::Health::Run& run);
     void probe(const service::Probes::Ask& ask);
+    void run_slow_probes();
+    void look_at_own_ports();
     [[nodiscard]] std::string address_of(const control::ServiceSpec& spec) const;
     void log(const service::LocalServices::Judged& judged);
     [[nodiscard]] std::map<std::string, Instant> last_reads();
@@ -169,6 +173,7 @@ private:
     Instant woke_at_ = Instant::min();
     std::uint64_t checks_ = 0;
     std::uint64_t checks_failed_ = 0;
+    service::OwnPorts own_ports_;
     Readers readers_;
     Reporter status_;
     Lifetime lifetime_;

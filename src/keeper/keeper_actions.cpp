@@ -210,6 +210,45 @@ void Keeper::probe(const service::Probes::Ask& ask) {
     if (!driver_.probe(ask, done)) registry_.selector().not_tried(ask);
 }
 
+void Keeper::run_slow_probes() {
+    for (const service::Probes::Ask& ask : readers_.slow_probes().tick(driver_.now())) {
+        // The next tick reads the result.
+        const auto done = lifetime_.guard([this, ask](const Health::Result& result) {
+            readers_.slow_probes().answered(ask, port_answer_in(result));
+        });
+        if (!driver_.probe(ask, done)) readers_.slow_probes().answered(ask, std::nullopt);
+    }
+}
+
+void Keeper::look_at_own_ports() {
+    const auto own = catalogue().host_table().records().find(registry_.self());
+    if (own == catalogue().host_table().records().end()) return;
+    std::vector<service::OwnPorts::Instance> instances;
+    for (const auto& [id, record] : own->second.instances) {
+        const service::Registration* const registered = registry_.local().find(id);
+        if (registered == nullptr || registered->spec.port == 0 || registered->spec.is_external)
+            continue;
+        const service::Status status = record.standing.status;
+        // A firewall can forward the port to loopback. A check that passes there shows that.
+        const bool is_reached = record.is_tcp && is_available(status);
+        instances.push_back({.id = id,
+                             .number = registered->number,
+                             .address = address_of(registered->spec),
+                             .port = registered->spec.port,
+                             .has_own_address = !registered->spec.address.empty(),
+                             .is_published_as_tcp = record.is_tcp,
+                             .is_excused = is_reached || status == service::Status::maintenance});
+    }
+    own_ports_.tick(driver_.now(), std::move(instances),
+                    {[this](const std::string& address, std::uint64_t port) {
+                         return driver_.is_listening(address, port);
+                     },
+                     [this](const std::string& address) {
+                         return driver_.check_scope().is_this_host(address);
+                     }});
+    registry_.set_tcp(own_ports_.tcp_numbers());
+}
+
 void Keeper::run_check(const Health::Run& run) {
     const service::Registration* const registration = registry_.local().find(run.service);
     const bool is_there = registration != nullptr && run.check < registration->spec.checks.size();

@@ -39,6 +39,8 @@ public:
     /// Another host has sent this with Driver::ask_hosts.
     void asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience);
     [[nodiscard]] const service::ReaderBook& book() const { return book_; }
+    [[nodiscard]] service::SlowProbes& slow_probes() { return slow_probes_; }
+    [[nodiscard]] const service::SlowProbes& slow_probes() const { return slow_probes_; }
     /// Once a second. `absent`: see service::CallerWatch::set_absent. `is_awaited`: a request still
     /// waits for a change of this service.
     void tick(std::vector<std::string> absent,
@@ -104,7 +106,9 @@ private:
     bool is_closed_ = false;
     Relays relays_{driver_};
     service::ReaderBook book_{registry_.catalogue()};
-    service::CallerWatch callers_{registry_.catalogue(), registry_.selector(), registry_.time()};
+    service::SlowProbes slow_probes_{registry_.catalogue(), registry_.selector()};
+    service::CallerWatch callers_{registry_.catalogue(), registry_.selector(), slow_probes_,
+                                  registry_.time()};
     service::RenderedLists rendered_{registry_.catalogue(), registry_.time(), stored_.rendered};
     std::uint64_t published_version_ = 0;  ///< Of the book.
     std::map<Number, std::function<void(const control::ListDemand&)>> demands_;

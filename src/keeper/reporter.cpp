@@ -92,6 +92,18 @@ const control::StatusView& Reporter::view() {
     return present;
 }
 
+control::ServiceDiagnosis Reporter::diagnose(const std::string& service) {
+    watch_.note_reading(driver_.now());
+    control::ServiceDiagnosis found = watch_.diagnose(driver_.now(), service);
+    const auto& hosts = registry_.catalogue().host_table().records();
+    for (control::InstanceDiagnosis& each : found.instances) {
+        const auto host =
+            hosts.find(MemberId(parse_number<std::uint64_t>(each.detail.host_id, 16).value_or(0)));
+        each.is_tcp = host != hosts.end() && host->second.has_tcp_port(each.detail.instance);
+    }
+    return found;
+}
+
 Outcome<std::vector<std::string>> Reporter::dismiss(const std::string& problem,
                                                     const control::Remit& remit) {
     auto dismissed = watch_.dismiss(driver_.now(), problem, remit);

@@ -25,6 +25,7 @@ struct Surroundings {
     std::vector<control::Condition> conditions{};  ///< All of this host.
     Duration reserve_time = service::Catalogue::kRememberedMax;
     bool is_ephemeral = false;
+    bool has_slow_probe = true;
 };
 
 /// The part of a Keeper that reports problems and the history.
@@ -60,10 +61,7 @@ public:
         return registry_.time().ms_of(driver_.now());
     }
     [[nodiscard]] const control::StatusView& view() override;
-    [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) override {
-        watch_.note_reading(driver_.now());
-        return watch_.diagnose(driver_.now(), service);
-    }
+    [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) override;
     [[nodiscard]] control::HistoryView history(
         const control::HistoryQuestion& question) const override {
         return watch_.history().read(now_ms(), question);

@@ -181,6 +181,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
     instance.needs = published->needs;
     instance.policy = published->policy;
     instance.is_consul = published->consul.has_value();
+    instance.is_tcp = published->is_tcp || (published->check && published->check->port == 0);
     instance.is_optional = control::wishes_of(published->metadata).is_optional;
     derive(now, host, id, instance, /*is_changed=*/true);
     lists_.note_registration();

@@ -86,6 +86,12 @@ Instant HostRecord::grace_until() const {
     return is_announced && reported ? reported->written + kRestartGrace : Instant::min();
 }
 
+bool HostRecord::has_tcp_port(std::string_view id) const {
+    const auto found = instances.find(id);
+    return found != instances.end() &&
+           (found->second.is_tcp || std::ranges::count(statuses.tcp, found->second.number) > 0);
+}
+
 void HostRecord::open_description() {
     if (!open_described || !described) return;
     std::optional<Bytes> content = std::exchange(open_described, nullptr)();

@@ -51,6 +51,7 @@ struct InstanceRecord {
     bool is_hidden = false;             ///< It is external, and listed under another host.
     bool is_optional = false;           ///< See control::Wishes.
     bool is_consul = false;             ///< Its row has its checks and its note.
+    bool is_tcp = false;                ///< A check connects to its port.
     const std::string* name = nullptr;  ///< Belongs to ServiceLists.
     Standing standing;
     control::Fallback fallback = control::Fallback::none;
@@ -107,6 +108,8 @@ struct HostRecord {
     [[nodiscard]] Instant gone_for_good_at() const;
     [[nodiscard]] control::Fallback fallback_of(const InstanceRecord& instance,
                                                 Status shown_as) const;
+    /// Whether it has this instance, and its port is known to be one of TCP.
+    [[nodiscard]] bool has_tcp_port(std::string_view id) const;
     void open_description();
     /// Of one of its instances, if the note explains the present status.
     [[nodiscard]] std::optional<InstanceNote> note_of(std::string_view id) const;

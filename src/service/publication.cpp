@@ -139,7 +139,7 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
         published_status_field(coder, entry.second);
     });
     const bool has_numbers = !published.failing.empty() || !published.listening.empty() ||
-                             !published.unconfirmed.empty();
+                             !published.unconfirmed.empty() || !published.tcp.empty();
     if (!coder.has_rest(published.reads || !published.checks.empty() || has_numbers)) return;
     std::vector<std::uint32_t> reads = published.reads.value_or(std::vector<std::uint32_t>());
     coder.long_list("services.reads", reads, kReadNamesMax,
@@ -158,7 +158,9 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
     };
     numbers(published.failing);
     numbers(published.listening);
-    if (coder.has_rest(!published.unconfirmed.empty())) numbers(published.unconfirmed);
+    if (!coder.has_rest(!published.unconfirmed.empty() || !published.tcp.empty())) return;
+    numbers(published.unconfirmed);
+    if (coder.has_rest(!published.tcp.empty())) numbers(published.tcp);
 }
 
 void fields(auto& coder, Of<HostDescription> auto& host) {

@@ -84,6 +84,9 @@ struct PublishedStatuses {
     bool is_shutting_down = false;
     /// Those that are only a last resort; sorted. See control::Evidence::Report.
     std::vector<std::uint32_t> unconfirmed{};
+    /// Those at whose port the kernel has had a TCP listener, unless their own entry has `is_tcp`;
+    /// sorted. Unlike `listening`, it changes no rank. Releases up to 0.5.0 ignore it.
+    std::vector<std::uint32_t> tcp{};
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);

@@ -185,7 +185,8 @@ void Registry::feed_publisher() {
                            is_ephemeral_,
                            has_services_ ? reads_ : std::nullopt,
                            has_joined,
-                           follower_.role_version()};
+                           follower_.role_version(),
+                           tcp_version_};
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
@@ -211,6 +212,7 @@ void Registry::feed_publisher() {
         statuses.is_restarting = is_restarting_ && is_missed;
         statuses.is_shutting_down = statuses.is_restarting && ending_ == Ending::machine;
         statuses.listening = listening_;
+        statuses.tcp = tcp_;
         encoded[{self_, EntryKind::statuses}] = encode(statuses);
     }
     Entries published = catalogue_.host_table().own_entries();

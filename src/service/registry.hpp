@@ -75,6 +75,11 @@ public:
     void remember(Moment moment, const StoredReaders& readers) {
         store_.save(moment, readers, to_remember_);
     }
+    /// See PublishedStatuses::tcp.
+    void set_tcp(std::vector<std::uint32_t> numbers) {
+        if (numbers != tcp_) ++tcp_version_;
+        tcp_ = std::move(numbers);
+    }
     void set_ephemeral(bool is_ephemeral) { is_ephemeral_ = is_ephemeral; }
 
     [[nodiscard]] LocalServices& local() { return local_; }
@@ -121,6 +126,7 @@ private:
         std::optional<std::vector<std::uint32_t>> reads{};
         bool has_joined = false;
         std::uint64_t role = 0;
+        std::uint64_t tcp = 0;
         friend bool operator==(const Versions&, const Versions&) = default;
     };
 
@@ -148,6 +154,8 @@ private:
     MemberId self_ = kNobody;
     bool is_restarting_ = false;
     std::vector<std::uint32_t> listening_;
+    std::vector<std::uint32_t> tcp_;
+    std::uint64_t tcp_version_ = 0;
     Ending ending_ = Ending::daemon;
     bool has_left_ = false;
     bool is_ephemeral_ = false;

@@ -65,6 +65,9 @@ public:
     void take_answer(Instant now, const Probes::Ask& ask, PortAnswer answer);
     void take_answer(Instant now, const Probes::Ask& ask, CheckAnswer answer);
     void not_tried(const Probes::Ask& ask) { probes_.not_tried(ask); }
+    /// See Probes::has_spare.
+    [[nodiscard]] bool has_spare_probe(Instant now) const { return probes_.has_spare(now); }
+    void spend_probe(Instant now) { probes_.spend(now); }
     /// The service is read now. Call it before you read its index, which may rise.
     [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now,
                                                                const std::string& name);

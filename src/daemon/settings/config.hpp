@@ -109,6 +109,7 @@ struct Config {
     std::int64_t reader_delay_seconds = 0;
     std::int64_t reserve_time_seconds = 0;
     bool is_ephemeral = false;
+    bool has_slow_probe = true;
     std::vector<std::string> check_networks;
     std::uint32_t workers = 1;
     HttpConfig http;

@@ -112,6 +112,11 @@ const OwnKey kDaemonKeys[] = {
         "How long this host may use an instance after its daemon fell silent, in whole seconds. "
         "With 0s it never connects to such instances, and drops them with their host.",
         {.default_text = "24h", .change = kAtReload}),
+    own("slow_probe", at<&Config::has_slow_probe>, control::kSwitch,
+        "Probes the TCP ports of the services that programs on this host read, about every 30 "
+        "seconds, and reports those that it cannot reach. Switch it off on a DNS forwarder that "
+        "may not reach them, or if an intrusion detector objects.",
+        {.default_text = "on", .change = kAtReload, .alone = "on"}),
     own("check_networks", at<&Config::check_networks>, KeyType::list, {0, kCheckNetworksMax},
         "Networks in which applications without the scope admin may have addresses checked, such "
         "as "

@@ -282,12 +282,10 @@ void EvidenceCollector::add_probes(const Subject& one, Evidence& evidence, Colle
 
 /// Each reader has a turn of its own, so the load on an instance does not grow with their number.
 void EvidenceCollector::space_probes(const std::string& service, Collected& collected) const {
-    // A probe costs the kernel one packet, and a check costs the program a request.
-    constexpr std::int64_t kProbesPerCheck = 50;
     if (collected.targets.empty()) return;
     const HostTable::Turn turn = catalogue_.host_table().turn_among_readers(service);
     for (Probes::Target& target : collected.targets | std::views::values) {
-        target.pause = std::max(target.pause, turn.count * kCheckSpacing / kProbesPerCheck);
+        target.pause = std::max(target.pause, turn.count * kProbeSpacing);
         target.check_delay = turn.place * kCheckSpacing;
         target.check_pause = std::max(target.check_pause, turn.count * kCheckSpacing);
     }

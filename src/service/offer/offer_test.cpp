@@ -13,7 +13,7 @@ using enum control::MemberStatus;
 
 struct OfferTest : testing::Test, offer_testing::Reader {};
 
-TEST_F(OfferTest, a_calm_overlay_makes_no_probe_and_a_suspicion_does) {
+TEST_F(OfferTest, the_probes_that_decide_a_rank_run_only_during_a_suspicion) {
     add({2, 3});
     EXPECT_EQ(used(2min), "23");
     EXPECT_TRUE(probes.empty());

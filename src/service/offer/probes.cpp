@@ -93,6 +93,16 @@ Instant Probes::deadline() const {
     return std::max(due_, recent_.front() + std::chrono::seconds(1));
 }
 
+bool Probes::has_spare(Instant now) const {
+    return now < due_ && (recent_.size() < kPortProbesPerSecondMax ||
+                          now >= recent_.front() + std::chrono::seconds(1));
+}
+
+void Probes::spend(Instant now) {
+    recent_.push_back(now);
+    if (recent_.size() > kPortProbesPerSecondMax) recent_.pop_front();
+}
+
 std::vector<Probes::Ask> Probes::advance(Instant now) {
     std::vector<Ask> starting;
     if (now < deadline()) return starting;
@@ -112,8 +122,7 @@ std::vector<Probes::Ask> Probes::advance(Instant now) {
         watched.findings.is_asked = true;
         starting.push_back({service, key, last_number_, watched.target.address, watched.target.port,
                             &schedule == &watched.of_check ? watched.target.check : std::nullopt});
-        recent_.push_back(now);
-        if (recent_.size() > kPortProbesPerSecondMax) recent_.pop_front();
+        spend(now);
     }
     due_ = kNever;
     return starting;

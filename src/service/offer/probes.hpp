@@ -84,6 +84,9 @@ public:
     /// Returns the probes that begin now.
     [[nodiscard]] std::vector<Ask> advance(Instant now);
     [[nodiscard]] Instant deadline() const;
+    /// SlowProbes shares the limit of a second, and gets only what these probes leave.
+    [[nodiscard]] bool has_spare(Instant now) const;
+    void spend(Instant now);
 
     [[nodiscard]] bool has_targets(const std::string& service) const {
         return services_.contains(service);

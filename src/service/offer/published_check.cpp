@@ -90,6 +90,16 @@ bool has_check_of_port(const control::ServiceSpec& spec) {
            });
 }
 
+bool has_trusted_address(const control::ServiceRow& row) {
+    const control::ServiceInstance& instance = row.instance;
+    if (!instance.has_own_address) return true;
+    const auto to = endpoint_at(instance.address, 1);
+    if (!to || (!to->is_loopback() && !to->is_unspecified() && !is_link_local(*to))) return true;
+    // An overlay on one machine has loopback addresses for its members too.
+    const auto host = row.stand_in ? row.stand_in->host : row.host;
+    return host && std::ranges::count(host->addresses, instance.address, ip_to_string) > 0;
+}
+
 std::optional<control::ServiceCheck> runnable(const PublishedCheck& check,
                                               const control::ServiceRow& row) {
     const control::ServiceInstance& instance = row.instance;
@@ -99,12 +109,10 @@ std::optional<control::ServiceCheck> runnable(const PublishedCheck& check,
     const auto host_has = [&](const std::string& address) {
         return std::ranges::count(host->addresses, address, ip_to_string) > 0;
     };
-    // An overlay on one machine has loopback addresses for its members too.
-    const bool is_trusted = !instance.has_own_address || host_has(instance.address) ||
-                            (!to->is_loopback() && !is_link_local(*to));
     const bool is_own = check.address.empty() || check.address == ip_to_string(*to) ||
                         (!instance.has_own_address && host_has(check.address));
-    if (!is_trusted || !is_own || !(check.path.empty() || check.path.starts_with('/')))
+    if (!has_trusted_address(row) || !is_own ||
+        !(check.path.empty() || check.path.starts_with('/')))
         return std::nullopt;
     const std::string_view scheme = check.is_grpc ? "" : check.is_tls ? "https://" : "http://";
     control::ServiceCheck made{

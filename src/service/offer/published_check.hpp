@@ -36,6 +36,9 @@ struct PublishedCheck {
 /// A check connects to the port of the instance, so a refusal there means that it has ended.
 [[nodiscard]] bool has_check_of_port(const control::ServiceSpec& spec);
 
+/// False for a loopback or link-local address that the host of the instance does not announce.
+[[nodiscard]] bool has_trusted_address(const control::ServiceRow& row);
+
 /// What this host would run. Any member can publish anything, so the request goes only to the IP
 /// address of the instance, and never to this machine or to a link-local one by another's word.
 [[nodiscard]] std::optional<control::ServiceCheck> runnable(const PublishedCheck& check,

@@ -30,12 +30,28 @@ inline constexpr Duration kProbeTimeout = std::chrono::seconds(1);
 inline constexpr Duration kProbePause = std::chrono::milliseconds(500);
 /// Between the health checks that all readers together send to one instance.
 inline constexpr Duration kCheckSpacing = std::chrono::milliseconds(250);
+/// The same for probes. A probe costs the kernel one packet, and a check costs the program a
+/// request.
+inline constexpr Duration kProbeSpacing = kCheckSpacing / 50;
 /// A machine that has answered no probe for this long is off, and its address may be given to
 /// another. Clouds and DHCP take longer for that, and a lost packet or a moved VM takes less.
 inline constexpr Duration kOffAfter = std::chrono::seconds(5);
 /// A refusal still counts for this long after the daemon has returned, because the daemon needs up
 /// to Health::kReconnectMax to notice the end of a program.
 inline constexpr Duration kReturnPatience = std::chrono::seconds(15);
+
+// -- Slow probes and listeners, which only report --
+
+/// Between two probes of a port that accepts.
+inline constexpr Duration kSlowProbePause = std::chrono::seconds(30);
+/// Between two probes of a port that fails.
+inline constexpr Duration kFailedProbePause = std::chrono::seconds(2);
+/// A port that has failed for this long is reported. By then its own daemon has noticed the end of
+/// a program, and the members that of a machine.
+inline constexpr Duration kBlockedAfter = std::chrono::seconds(30);
+/// Between two questions to the kernel about the listener of an instance of this host. Two of them
+/// take less than kBlockedAfter, so the host that knows the cause reports first.
+inline constexpr Duration kListenerPause = std::chrono::seconds(5);
 
 // -- The choice among instances --
 

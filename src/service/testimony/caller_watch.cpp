@@ -62,7 +62,9 @@ void CallerWatch::resume(Instant now, const Testimony& testimony) {
         .has_had_instance = true,
         .unserved_since = std::min(now, time_.instant_of(testimony.since_ms)),
         .lookups = testimony.is_insistent ? kInsistentLookups : 1,
-        .is_insistent = testimony.is_insistent};
+        .is_insistent = testimony.is_insistent,
+        .was_blocked = testimony.cause == Testimony::Cause::unreachable};
+    ports_.want(testimony.service, now + kQuestionLife);
 }
 
 void CallerWatch::set_absent(std::vector<std::string> names) {
@@ -71,10 +73,12 @@ void CallerWatch::set_absent(std::vector<std::string> names) {
 
 void CallerWatch::forget(const std::string& name) {
     std::erase_if(questions_, [&](const auto& each) { return each.first.first == name; });
+    ports_.forget(name);
 }
 
 void CallerWatch::note(Instant now, const std::string& name, control::CallerWish wish,
                        control::Asking asking, Duration waits) {
+    ports_.want(name, now + waits + kQuestionLife);
     if (is_too_large(wish.tags)) wish.tags.clear();
     const auto [found, is_new] = questions_.try_emplace({name, std::move(wish)});
     auto& [key, question] = *found;
@@ -108,6 +112,8 @@ void CallerWatch::tick(Instant now, const std::function<bool(const std::string&)
         const bool is_unserved = question.unserved_since != kNever;
         // Without pings and probes, an instance that cannot be reached would seem to be back.
         if (is_unserved) selector_.inspect(now, key.first);
+        // Slow probes change no list.
+        if (question.was_blocked || ports_.has_blocked(key.first)) question.index = 0;
         if (is_unserved || is_waiting) judge(now, key, question);
         if (is_waiting) count_lookup(now, key, question, control::Asking::standing);
     }
@@ -147,6 +153,34 @@ void CallerWatch::follow_instances(const control::ServiceList& list,
     if (has_begun) question.has_had_instance = !std::ranges::all_of(list.rows(), is_optional);
 }
 
+void CallerWatch::find_answer(const control::Outlook& known, const control::Choice& choice,
+                              Question& question) const {
+    bool has_blocked = false;
+    bool has_accepted = question.was_blocked;
+    question.answer = Answer::no_instance;
+    for (std::size_t at = 0; at < choice.rows().size(); ++at) {
+        if (!is_used(choice.pick(at))) continue;
+        using enum control::Evidence::Port;
+        const ServiceRow& row = *choice.rows()[at];
+        const control::Evidence evidence = known.evidence_of(row);
+        if (is_reached(evidence)) {
+            using enum SlowProbes::Reach;
+            const auto reach = evidence.port == accepts ? open : ports_.reach_of(row);
+            if (reach == open || (reach == unproven && !question.was_blocked)) {
+                question.answer = Answer::good;
+                return;
+            }
+            has_blocked = true;
+        }
+        has_accepted = has_accepted || ports_.has_accepted(row);
+        const bool is_asked = evidence.port == queued || evidence.port == pending;
+        question.answer =
+            is_asked || question.answer == Answer::unknown ? Answer::unknown : Answer::unreachable;
+    }
+    if (has_blocked && !has_accepted) question.answer = Answer::good;
+    if (has_blocked && has_accepted) question.was_blocked = true;
+}
+
 void CallerWatch::judge(Instant now, const Key& key, Question& question) {
     const auto& [name, wish] = key;
     const auto outlook = selector_.outlook_of(now, name);
@@ -162,17 +196,7 @@ void CallerWatch::judge(Instant now, const Key& key, Question& question) {
         const control::Outlook& known = outlook ? *outlook : agreed;
         const control::Choice choice(known, wish.ignores_policy ? control::Policy() : known.policy,
                                      rows);
-        question.answer = Answer::no_instance;
-        for (std::size_t at = 0; at < rows.size() && question.answer != Answer::good; ++at) {
-            if (!is_used(choice.pick(at))) continue;
-            using enum control::Evidence::Port;
-            const control::Evidence evidence = known.evidence_of(*rows[at]);
-            const bool is_asked = evidence.port == queued || evidence.port == pending;
-            const Answer otherwise = is_asked || question.answer == Answer::unknown
-                                         ? Answer::unknown
-                                         : Answer::unreachable;
-            question.answer = is_reached(evidence) ? Answer::good : otherwise;
-        }
+        find_answer(known, choice, question);
     }
     question.has_had_instance =
         question.has_had_instance || std::ranges::binary_search(absent_, name);
@@ -189,6 +213,7 @@ void CallerWatch::judge(Instant now, const Key& key, Question& question) {
         question.unserved_since = kNever;
         question.lookups = 0;
         question.is_insistent = false;
+        question.was_blocked = false;
     }
     if (question.unserved_since == kNever || question.answer == Answer::good) {
         question.cause.reset();

@@ -11,6 +11,7 @@
 
 #include "control/service_readers.hpp"
 #include "service/notes.hpp"
+#include "service/offer/slow_probes.hpp"
 #include "service/overlay_time.hpp"
 #include "service/selector.hpp"
 
@@ -28,6 +29,9 @@ namespace grapevine::service {
 /// also must not have lost its last instance on purpose, because a proxy may wait for a canary for
 /// ever. Optional and retired services do not count.
 ///
+/// An answer is also bad if SlowProbes finds all its ports blocked, and one of them has accepted
+/// before. A host that has never reached them may only pass the answers on.
+///
 /// It holds at most kQuestionsWatchedMax questions. A lookup costs a search among them, and each
 /// change of a service one pass over its instances for each question.
 class CallerWatch {
@@ -40,9 +44,10 @@ public:
     /// of a daemon that has just started need a part of it to fail again.
     static constexpr Duration kRecoveryTime = std::chrono::seconds(10);
 
-    /// All three outlive it.
-    CallerWatch(const Catalogue& catalogue, Selector& selector, const OverlayTime& time)
-        : catalogue_(catalogue), selector_(selector), time_(time) {}
+    /// All four outlive it.
+    CallerWatch(const Catalogue& catalogue, Selector& selector, SlowProbes& ports,
+                const OverlayTime& time)
+        : catalogue_(catalogue), selector_(selector), ports_(ports), time_(time) {}
 
     /// What this host had published when the last daemon ended.
     void resume(Instant now, const Testimony& testimony);
@@ -75,11 +80,16 @@ private:
         Instant unserved_since = kNever;
         std::uint32_t lookups = 0;  ///< With a bad answer, counted up to kInsistentLookups.
         bool is_insistent = false;
+        /// Its ports were blocked since the last recovery. Only a port that accepts is good then,
+        /// so a deploy or a restart of this daemon does not end the testimony.
+        bool was_blocked = false;
         Instant good_since = kNever;
         std::optional<Testimony::Cause> cause{};  ///< While this host testifies.
     };
 
     void judge(Instant now, const Key& key, Question& question);
+    void find_answer(const control::Outlook& known, const control::Choice& choice,
+                     Question& question) const;
     void follow_instances(const control::ServiceList& list,
                           const std::vector<const control::ServiceRow*>& rows,
                           Question& question) const;
@@ -87,6 +97,7 @@ private:
 
     const Catalogue& catalogue_;
     Selector& selector_;
+    SlowProbes& ports_;
     const OverlayTime& time_;
     std::map<Key, Question> questions_;
     std::vector<std::string> absent_;

@@ -14,7 +14,8 @@ using Cause = Testimony::Cause;
 
 struct CallersTest : testing::Test, offer_testing::Reader {
     OverlayTime time{{{}, {1'000'000}}};
-    CallerWatch watch{catalogue, selector, time};
+    SlowProbes slow{catalogue, selector};
+    CallerWatch watch{catalogue, selector, slow, time};
 
     CallersTest() { is_read = false; }
     void ask(const std::string& tag = "", Asking asking = Asking::once) {
