@@ -10,6 +10,10 @@ namespace grapevine::cli {
 /// outputs fill a screen.
 /// At the limit: the others show the first line of their output, and a note says how to get more.
 inline constexpr std::size_t kInstancesAskedMax = 10;
+/// Ports that `service show` probes, all at once. Each takes up to four sockets, and an entry in
+/// the table of neighbours.
+/// At the limit: it says how many it has not tried.
+inline constexpr std::size_t kPortsTriedMax = 100;
 /// Members, instances or hosts that `status` lists under one problem; nothing special in this
 /// value.
 /// At the limit: the others are counted.

@@ -138,6 +138,7 @@ void add_fields(AnswerFields& to, const control::InstanceDiagnosis& instance) {
     to.add_optional("reason", instance.detail.reason,
                     {"Of a drain, or the beginning of the output of the check that fails."});
     to.add("since_ms", instance.detail.since_ms);
+    to.add_optional("is_tcp", instance.is_tcp, {"Its port is known to be one of TCP."});
 }
 
 void add_fields(AnswerFields& to, const control::ServiceDiagnosis& service) {

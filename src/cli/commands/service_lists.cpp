@@ -2,7 +2,9 @@
 #include <thread>
 #include <vector>
 
+#include "base/nearest.hpp"
 #include "cli/commands/service.hpp"
+#include "cli/commands/service_trial.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/limits.hpp"
 #include "cli/views/service_view.hpp"
@@ -84,19 +86,33 @@ struct ServiceShow : OverlayCommand {
         if (!policy->empty()) add_query(path, "policy", *policy);
         return print(
             GV_TRY(remote.get(path)), [this](const json::value& answer, const Paint& paint) {
-                return policy_lines(answer) + instances_table(explained_rows(answer), paint);
+                const json::value state =
+                    status_or_null(remote, "/status" + service_path(*name), console);
+                const std::string table = instances_table(explained_rows(answer, state), paint);
+                return policy_lines(answer) + table + try_service(remote, *name, answer, state);
             });
     }
 
 private:
-    json::array explained_rows(const json::value& answer) {
-        json::array rows =
-            instance_rows(answer, status_or_null(remote, "/status" + service_path(*name), console));
+    void report_no_instance() {
+        console.err << "no instance is known; see: grapevine service list\n";
+        // If the list is refused, that command says why.
+        const json::value all = remote.get("/services").value_or(json::value());
+        Texts names;
+        for (const json::value& each : items_at(all, "services"))
+            names.push_back(text_at(each, "name"));
+        const std::vector<std::string_view> known(names.begin(), names.end());
+        if (const auto nearest = nearest_name(*name, known); nearest && *nearest != *name)
+            console.err << fmt::format("did you mean {}?\n", safe_text(*nearest));
+    }
+
+    json::array explained_rows(const json::value& answer, const json::value& state) {
+        json::array rows = instance_rows(answer, state);
         // The tags of an instance that is listed no more are unknown.
         while (!tags->empty() && !rows.empty() && truth_at(rows.back(), "is_unlisted")) {
             rows.pop_back();
         }
-        if (rows.empty()) console.err << "no instance is known; see: grapevine service list\n";
+        if (rows.empty()) report_no_instance();
         // All at once: the daemon waits two seconds for a silent host. Each thread has its own
         // copy of `remote` and its own row.
         std::vector<std::jthread> askers;
@@ -128,7 +144,7 @@ void add_service_lists(Commands& family) {
     family.add<ServiceShow>("show",
                             "Show the instances of a service, which this host uses, and why.",
                             R"(Examples:
-  grapevine service show web
+  grapevine service show web             also tries its name and ports from here
   grapevine service show web --near --json | jq -r '.instances[0].address')");
 }
 
