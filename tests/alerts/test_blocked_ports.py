@@ -1,0 +1,67 @@
+"""A firewall that blocks only the port of a service is found by the hosts that read it."""
+
+import json
+import time
+import unittest
+from collections.abc import Callable
+
+from daemons import PATIENCE, Daemon
+from test_ports import Servers, machine_of
+from test_silence import dns, output
+
+BLOCKED = "condition:port_unreachable:"
+ON_LOOPBACK = "condition:service_on_loopback:local"
+PORTS = {"shop": 8080, "db": 3306, "barred": 8081, "local": 8082}
+
+
+def probes_of(daemon: Daemon) -> int:
+    lines = output(daemon, "curl", "-s", "--noproxy", "*", f"{daemon.url}/metrics").splitlines()
+    (line,) = (each for each in lines if each.startswith("grapevine_service_slow_probes_total"))
+    return int(line.split()[-1])
+
+
+def pages_of(daemon: Daemon) -> list[str]:
+    (overlay,) = json.loads(daemon.run("status", "--json")[1])["overlays"]
+    return [each["id"] for each in overlay.get("alerts", []) if each["is_due"]]
+
+
+class BlockedPorts(Servers):
+    def test_it_warns_once_pages_for_what_was_reached_and_ends_by_itself(self) -> None:
+        server, *callers = self.group(3)
+        forwarder = self.start(4, "--slow-probe", "off")
+        machine_of(server).filter("iifname lan tcp dport 8081 drop")
+        for name, port in PORTS.items():
+            self.listen(server, "127.0.0.1" if name == "local" else "", port)
+            check = ("--http", "/health") if name in ("shop", "barred") else ()
+            self.ask(server, "service", "register", name, "--port", str(port), *check)
+        for caller in callers:
+            self.becomes(lambda: dns(caller, "shop"), ["192.0.2.1"])
+        # The second probe follows the answer to the first, so the port has accepted.
+        self.becomes(lambda: min(map(probes_of, callers)) >= 2, True)
+
+        def call_until(what: str, value: Callable[[], object], expected: object) -> None:
+            began = time.monotonic()
+            while value() != expected and time.monotonic() < began + 3 * PATIENCE:
+                for reader in (*callers, forwarder):
+                    for name in PORTS:
+                        self.assertEqual(dns(reader, name), ["192.0.2.1"])
+                time.sleep(2)
+            self.assertEqual(value(), expected)
+            print(f"{what} after {time.monotonic() - began:.0f} s")
+
+        machine_of(server).filter("iifname lan tcp dport 8080 drop")
+        call_until("the warnings", lambda: set(self.problems(server)),
+                   {BLOCKED + "shop", BLOCKED + "barred", "unserved:shop", ON_LOOPBACK})
+        call_until("the page", lambda: pages_of(server), ["service_down:shop"])
+        details = self.problems(server)[BLOCKED + "shop"]["details"]
+        self.assertEqual(sorted(each["host"] for each in details), ["h2", "h3"])
+        machine_of(server).shell("nft flush ruleset")
+        call_until("the end", lambda: (set(self.problems(server)), pages_of(server)),
+                   ({ON_LOOPBACK}, []))
+        self.assertEqual(probes_of(forwarder), 0)
+        self.assertEqual(output(server, "curl", "-s", "--noproxy", "*", "http://192.0.2.1:3306"),
+                         "0 aborted")
+
+
+if __name__ == "__main__":
+    unittest.main()

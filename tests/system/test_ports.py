@@ -1,0 +1,104 @@
+"""`service show` and the status say why a caller cannot reach a service whose checks pass."""
+
+import json
+import subprocess
+import sys
+import unittest
+
+from daemons import BINARY, PATIENCE, Daemon, environment, until
+from networks import Namespace
+from test_silence import Hosts, output
+
+# Answers each request. Like MySQL, it counts the connections that end without one.
+SERVER = """import socket, sys
+family = socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET
+with socket.create_server((sys.argv[1], int(sys.argv[2])), family=family) as server:
+    print(flush=True)
+    aborted = 0
+    while True:
+        with server.accept()[0] as link:
+            try:
+                aborted += not link.recv(999)
+                link.send(b"HTTP/1.0 200 OK\\r\\n\\r\\n%d aborted" % aborted)
+            except OSError:
+                aborted += 1
+"""
+
+
+def machine_of(daemon: Daemon) -> Namespace:
+    return vars(daemon)["machine"]
+
+
+class Servers(Hosts):
+    def listen(self, daemon: Daemon, address: str, port: int) -> "subprocess.Popen[bytes]":
+        server = self.launch(daemon, sys.executable, "-c", SERVER, address, str(port),
+                             stdout=subprocess.PIPE)
+        server.stdout.readline()
+        return server
+
+    def problems(self, daemon: Daemon) -> dict[str, dict]:
+        (overlay,) = json.loads(daemon.run("status", "--json")[1])["overlays"]
+        return {each["id"]: each for each in overlay["problems"]}
+
+    def show(self, daemon: Daemon, name: str, name_server: str = "127.0.0.1") -> str:
+        """In one line. The command gets a resolv.conf of its own."""
+        resolver = daemon.folder / "resolv.conf"
+        resolver.write_text(f"nameserver {name_server}\n")
+        ended = subprocess.run(
+            [*machine_of(daemon).enter, "unshare", "--mount", "sh", "-ec",
+             'mount --bind "$0" /etc/resolv.conf; exec "$@"', resolver, BINARY, "service", "show",
+             name, "--url", daemon.url, "--token-file", daemon.state / "token"],
+            env=environment(), capture_output=True, text=True, timeout=PATIENCE, check=True)
+        return " ".join((ended.stdout + ended.stderr).split())
+
+    def shows(self, daemon: Daemon, name: str, text: str) -> None:
+        if not until(lambda: text in self.show(daemon, name)):
+            self.assertIn(text, self.show(daemon, name))
+
+
+class Ports(Servers):
+    def test_show_names_the_step_that_fails(self) -> None:
+        server, caller = self.start(1), self.start(2, "--dns-bind", "127.0.0.1:53")
+        self.listen(server, "", 8080)
+        self.ask(server, "service", "register", "shop", "--port", "8080", "--http", "/health")
+        self.ask(server, "service", "register", "syslog", "--port", "514")
+        self.shows(caller, "shop", "shop.service.grapevine.internal resolves to 192.0.2.1 "
+                                   "ports: 1 of 1 accepted")
+        self.shows(caller, "syslog", "ports: not tried")
+        self.shows(caller, "shpo", "did you mean shop?")
+        self.assertRegex(self.show(caller, "shop", name_server="127.0.0.9"),
+                         "name: FAILED.*grapevine dns enable ports: 1 of 1")
+        machine_of(server).filter("iifname lan tcp dport 8080 drop")
+        self.shows(caller, "shop", "192.0.2.1:8080 on h1 does not answer cure: open the port")
+
+    def test_show_tries_a_limited_number_of_ports(self) -> None:
+        daemon = self.start(1)
+        self.listen(daemon, "", 8080)
+        token = (daemon.state / "token").read_text().strip()
+        body = {"name": "shop", "port": 8080, "checks": [{"type": "tcp"}]}
+        output(daemon, "curl", "-s", "--noproxy", "*", "-X", "PUT", "--oauth2-bearer", token,
+               "--json", json.dumps(body), f"{daemon.url}/v1/overlays/demo/services/shop-[1-101]")
+        self.shows(daemon, "shop", "100 of 100 accepted a connection; 1 more not tried")
+
+    def test_a_server_on_localhost_is_reported_until_it_listens_for_others(self) -> None:
+        server, caller = self.group(2)
+        for name, address, port in (("shop", "127.0.0.1", 8080), ("six", "[::1]", 8081)):
+            self.listen(server, address.strip("[]"), port)
+            self.ask(server, "service", "register", name, "--port", str(port),
+                     "--http", f"http://{address}:{port}/health")
+        self.ask(server, "service", "register", "plain", "--port", "8080", "--http", "/health")
+        self.ask(server, "service", "register", "box", "--address", "192.0.2.9", "--port", "8080")
+        self.shows(caller, "shop", "192.0.2.1:8080 on h1 refuses connections cure: let the program")
+        prefix = "condition:service_on_loopback:"
+
+        def reported() -> set[str]:
+            return {each.removeprefix(prefix) for each in self.problems(caller) if prefix in each}
+        self.becomes(reported, {"shop", "six", "plain"})
+        self.assertIn("only at 127.0.0.1, but callers get 192.0.2.1",
+                      self.problems(caller)[prefix + "shop"]["reason"])
+        self.listen(server, "192.0.2.1", 8080)
+        self.becomes(reported, {"six"})
+
+
+if __name__ == "__main__":
+    unittest.main()
