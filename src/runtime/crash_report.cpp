@@ -6,7 +6,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdint>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <link.h>
 #include <string_view>
 #include <unistd.h>

@@ -44,8 +44,13 @@ TEST_F(CrashReport, an_abort_is_reported_and_stays_an_abort) {
 
 TEST_F(CrashReport, the_overflow_of_any_stack_is_reported_up_to_the_limit) {
     const std::string line = fmt::format("SIGSEGV.*stack:( [^ ]+){{{}}}\n", kCrashFramesMax);
-    EXPECT_EXIT(run(overflow), ::testing::KilledBySignal(SIGSEGV), line);
     EXPECT_EXIT(run(overflow_another_thread), ::testing::KilledBySignal(SIGSEGV), line);
+#ifdef __has_feature
+#if __has_feature(thread_sanitizer)
+    return;  // There, an overflow of the main thread ends the process without a line.
+#endif
+#endif
+    EXPECT_EXIT(run(overflow), ::testing::KilledBySignal(SIGSEGV), line);
 }
 
 TEST_F(CrashReport, a_handler_that_was_there_stays) {
