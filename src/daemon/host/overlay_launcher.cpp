@@ -432,7 +432,8 @@ void OverlayLauncher::tell_services(const HostedOverlay& entry) const {
                           .clock_correction_ms = entry.clock_correction_ms,
                           .conditions = host_.conditions.list(),
                           .reserve_time = std::chrono::seconds(host_.config.reserve_time_seconds),
-                          .is_ephemeral = host_.config.is_ephemeral});
+                          .is_ephemeral = host_.config.is_ephemeral,
+                          .has_slow_probe = host_.config.has_slow_probe});
 }
 
 void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {

@@ -839,6 +839,7 @@ export interface components {
             state: "passing" | "warning" | "starting" | "drained" | "stopping" | "failing" | "crashed" | "flapping" | "lost" | "stopped" | "standby";
             reason?: string;
             since_ms: number;
+            is_tcp?: boolean;
         };
         ServiceStatus: {
             name: string;
