@@ -6,6 +6,14 @@ groups:
   - name: grapevine
     interval: 15s
     rules:
+      # `up` of the daemons alone, because other targets can have the same `instance` or `job`. A
+      # target that is down has no metrics, so this rule remembers that it was a daemon. One that has
+      # never answered can be known only by the name of its job.
+      - record: instance:grapevine_target:up
+        expr: |
+          up{job="grapevine"}
+          or up and grapevine_uptime_seconds
+          or up and last_over_time(instance:grapevine_target:up[1d])
       # Only a daemon that exports grapevine_alert, and has read its overlay, has this `kind`. One
       # that has hung answers a waiting scrape with old news, so that scrape is left out. An isolated
       # daemon reaches only itself, although in a large overlay it keeps the others as members.
@@ -14,7 +22,7 @@ groups:
           (group by (instance, overlay) (grapevine_problem_since_seconds{kind="isolated"})
            or sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"}))
           and on (instance, overlay) grapevine_problems{kind="service_warning"}
-          unless on (instance) up offset 15s == 0
+          unless on (instance) (up offset 15s == 0 and instance:grapevine_target:up)
       - record: overlay:grapevine_members_reached:max
         expr: max by (overlay) (instance_overlay:grapevine_members_reached:sum)
       # A daemon that is cut off takes all others for dead. So the alerts use only the daemons that
@@ -118,8 +126,8 @@ groups:
         expr: group by (overlay, id) (overlay_id:grapevine_alert:open{alert="member_dead"})
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.id | reReplaceAll "^member:" "" }} is dead'
-          description: "Check the host and its daemon. `grapevine status` shows what is missing with it."
+          summary: '{{ $labels.id | reReplaceAll "^member:" "" }} is dead, or has not returned'
+          description: "`grapevine status` shows what is missing with it, and whether its ports still answer."
 
       - alert: GrapevineCondition
         expr: group by (overlay, id) (overlay_id:grapevine_alert:open{alert="condition"})
@@ -132,12 +140,12 @@ groups:
       - record: instance:grapevine_ephemeral:last
         expr: |
           group by (instance) (grapevine_ephemeral == 1)
-          or (instance:grapevine_ephemeral:last and on (instance) up{job="grapevine"} == 0)
+          or (instance:grapevine_ephemeral:last and on (instance) instance:grapevine_target:up == 0)
       # Dead hosts have an alert of their own, and so has the loss of all targets.
       - record: instance:grapevine_missing:since_seconds
         expr: |
-          (instance:grapevine_missing:since_seconds or group by (instance) (up{job="grapevine"}) * time())
-          and on (instance) up{job="grapevine"} == 0
+          (instance:grapevine_missing:since_seconds or group by (instance) (instance:grapevine_target:up) * time())
+          and on (instance) instance:grapevine_target:up == 0
           unless on (instance) instance:grapevine_ephemeral:last
           unless on () overlay_id:grapevine_problem:present{kind=~"member_dead|zone_unreachable|isolated"}
           and on () overlay:grapevine_members_reached:max
@@ -147,7 +155,7 @@ groups:
         expr: |
           group(time() - instance:grapevine_missing:since_seconds >= 300)
           or (group(ALERTS{alertname="GrapevineDaemonMissing"})
-              and on () (up{job="grapevine"} == 0 unless on (instance) instance:grapevine_ephemeral:last))
+              and on () (instance:grapevine_target:up == 0 unless on (instance) instance:grapevine_ephemeral:last))
         labels: {severity: warning}
         annotations:
           summary: "Prometheus cannot scrape some daemons of Grapevine"

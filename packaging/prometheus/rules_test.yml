@@ -265,3 +265,34 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 15}
+
+  - name: other targets with the same instance, also in our job, neither silence nor raise an alert
+    interval: 1m
+    input_series:
+      - {series: 'up{instance="a", job="mesh"}', values: 1x20}
+      - {series: 'grapevine_uptime_seconds{instance="a", job="mesh"}', values: 99x20}
+      - {series: 'grapevine_members{instance="a", job="mesh", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", job="mesh", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'up{instance="a", job="web"}', values: 0x20}
+      - {series: 'up{instance="a", job="mesh", app="web"}', values: 0x20}
+      - {series: 'grapevine_alert{instance="a", job="mesh", overlay="o", incident="service_down:web", alert="service_down", subject="web"}', values: _ _ 1x18}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineServiceDown", service="web"}', value: 19}
+
+  - name: a missing daemon is noticed in a job of any name, until its target is removed
+    interval: 1m
+    input_series:
+      - {series: 'up{instance="a", job="mesh"}', values: 1x20}
+      - {series: 'grapevine_uptime_seconds{instance="a", job="mesh"}', values: 99x20}
+      - {series: 'grapevine_members{instance="a", job="mesh", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", job="mesh", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'up{instance="b", job="mesh"}', values: 1 0x14 stale}
+      - {series: 'grapevine_uptime_seconds{instance="b", job="mesh"}', values: 99 stale}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineDaemonMissing"}', value: 10}
