@@ -7,6 +7,7 @@
 #include "render/model.hpp"
 #include "render/mutant.hpp"
 #include "render/problems/due_list.hpp"
+#include "render/problems/open_posts.hpp"
 #include "render/serf.hpp"
 
 // Handlers on members, services, records and keys. They get the difference between the lists of
@@ -90,12 +91,14 @@ public:
     ChangeHandler(Context& context, const HandlerSpec& spec, Feed& feed, const json::value& saved)
         : Handler(context, spec, feed),
           handled_(value_at(value_at(saved, saved_name()), "lists")),
+          posts_(value_at(value_at(saved, saved_name()), "posts")),
           is_start_owed_(spec.is_run_at_start || GV_NAIVE(handle_at_start)) {
         // Serf reports all members as joined at first.
         if (spec.is_serf && handled_.is_null()) handled_.emplace_object();
     }
 
     void note_view() override {
+        watch_posts();
         if (std::ranges::any_of(spec_.reads, &Selection::is_due_only))
             steady_at_ = context_.moment.now + kRediscoveryTime;
         // The daemon may still list our own `render_waiting`, so problems get their quiet time.
@@ -131,10 +134,11 @@ private:
             waits_since_ = kNever;
             pace_.look_at(context_.moment.now);
         }
+        if (restore_at_ && context_.moment.has_come(*restore_at_)) restore_posts();
         if (is_due() && !read_lists()) return;
         if (waits_since_ == kNever) return;
         const std::string done = done_anywhere();
-        if (done == fingerprint_) {
+        if (done == fingerprint_ && !is_end_owed_) {
             context_.reports.clear(control::ConditionKind::handler_failing, spec_.id);
             return accept();
         }
@@ -182,14 +186,52 @@ private:
             }
         }
         handled_ = std::move(lists);
-        save(json::object{{"lists", handled_}});
+        is_end_owed_ = false;
+        save_lists();
         return true;
+    }
+
+    void save_lists() {
+        json::object state{{"lists", handled_}};
+        if (shares_lists()) state["posts"] = posts_.saved();
+        save(state);
+        watch_posts();
+    }
+
+    void watch_posts() {
+        restore_at_.reset();
+        if (!shares_lists() || !posts_.are_missing_in(handled_)) return;
+        restore_at_ = context_.moment.now + OpenPosts::kNewsTime;
+        context_.moment.wake_at(*restore_at_);
+    }
+
+    /// Takes back the rows that this host has posted, and that the others never knew.
+    void restore_posts() {
+        std::vector<json::value> ends;
+        for (const json::value* row : context_.view.rows(Kind::keys, key("ends/")))
+            ends.push_back(json_or_null(string_at(*row, "value")));
+        for (const std::string& id : posts_.restore(handled_.as_object(), ends)) {
+            ended_elsewhere_.erase(id);
+            is_end_owed_ = true;
+            waits_since_ = kNever;
+            pace_.look_at(context_.moment.now);
+        }
+        save_lists();
+    }
+
+    void share_run() {
+        const std::string own = key("ends/") + context_.view.self_id();
+        const std::string ends =
+            posts_.note_run(context_.moment.wall, differences(spec_.reads, handled_, present_),
+                            json_or_null(string_at(context_.view.find(Kind::keys, own), "value")));
+        if (!ends.empty()) context_.reports.put(own, ends, OpenPosts::kEndsLifetime);
+        announce_lists(shared_form(present_));
     }
 
     /// Another host has reported problems while this one was away. Our `changes` would repeat some
     /// and omit the end of others, such as our own death, so a host that is up to date goes first.
     [[nodiscard]] bool has_missed(const std::string& done) const {
-        return reads_problems(spec_.reads) && !done.empty() &&
+        return reads_problems(spec_.reads) && !done.empty() && !is_end_owed_ &&
                done != fingerprint_of(spec_.reads, handled_);
     }
 
@@ -236,7 +278,7 @@ private:
             if (std::ranges::any_of(spec_.reads, &Selection::is_due_only)) undelivered_ = present_;
             return;
         }
-        if (shares_lists()) announce_lists(shared_form(present_));
+        if (shares_lists()) share_run();
         announce_done(adopted_ = fingerprint_);
         if (const auto action = last_line(*result); spec_.is_announced && !action.empty()) {
             context_.reports.announce(fmt::format("render.handler.{}", spec_.name),
@@ -247,17 +289,20 @@ private:
 
     void accept() {
         waits_since_ = kNever;
-        is_start_owed_ = false;
+        is_start_owed_ = is_end_owed_ = false;
         pace_.note_done();
         causes_.forget_taken();
         // They may be over by now.
         if (!std::exchange(undelivered_, nullptr).is_null()) pace_.look_at(context_.moment.now);
         if (handled_ == present_) return;
         handled_ = present_;
-        save(json::object{{"lists", handled_}});
+        save_lists();
     }
 
     json::value handled_;  ///< Null before the first start.
+    OpenPosts posts_;
+    std::optional<Instant> restore_at_;  ///< While `handled_` lacks some of `posts_`.
+    bool is_end_owed_ = false;  ///< `handled_` has rows whose end no other host would post.
     json::value present_;
     json::value undelivered_;  ///< The lists of a failed run that had due problems, or null.
     std::string fingerprint_;  ///< Of `present_`.

@@ -1,7 +1,9 @@
 #include <gtest/gtest.h>
 
+#include "base/limits.hpp"
 #include "control/limits.hpp"
 #include "render/problems/due_list.hpp"
+#include "render/problems/open_posts.hpp"
 #include "render/testing.hpp"
 
 namespace grapevine::render::problems_test {
@@ -252,6 +254,50 @@ TEST_F(DueAlerts, a_new_host_repeats_no_post_and_ends_what_others_have_posted) {
     set_alerts({"queue", "web"});
     added.start_renderer();
     EXPECT_EQ(reported(), (Texts{"added queue", "removed db"}));
+}
+
+TEST_F(DueAlerts, a_post_that_the_other_side_of_a_partition_never_knew_gets_its_end) {
+    set_alerts({"web"});
+    ASSERT_EQ(reported(), Texts{"added web"});
+    const auto of_other_side = keys;
+    for (const bool restarts : {false, true}) {
+        set_alerts({"db", "web"});
+        ASSERT_EQ(reported(), Texts{"added db"});
+        set_alerts({"web"});
+        for (const char* key : {"render/handlers/h/lists", "render/handlers/h/done"})
+            put(key, string_at(of_other_side.at(key), "value"));
+        run(1s);
+        if (restarts) reporter->start_renderer();
+        run(3min);
+        EXPECT_EQ(reported(), Texts{"removed db"}) << restarts;
+    }
+}
+
+TEST_F(DueAlerts, a_host_that_returns_does_not_repeat_the_end_of_its_post) {
+    set_alerts({"db"});
+    ASSERT_EQ(reported(), Texts{"added db"});
+    Host& first = *reporter;
+    first.renderer.reset();
+    set_member(first.name, "dead");
+    set_alerts({});
+    ASSERT_EQ(reported(), Texts{"removed db"});
+    set_member(first.name);
+    first.start_renderer();
+    run(3min);
+    EXPECT_EQ(reported(), Texts{});
+}
+
+TEST(OpenPosts, keeps_a_limited_number_of_rows_and_its_ends_fit_into_the_map) {
+    json::array changes;
+    for (std::size_t index = 0; index <= kAlertsMax; ++index) {
+        for (const char* side : {"old", "new"})
+            changes.push_back(json::object{{side, json::object{{"id", side + to_json(index)}}}});
+    }
+    OpenPosts posts(nullptr);
+    const std::string ends = posts.note_run({1'800'000'000'000}, changes, nullptr);
+    EXPECT_EQ(posts.saved().as_array().size(), kAlertsMax);
+    EXPECT_EQ(json_or_null(ends).at("ends").as_array().size(), kAlertsMax);
+    EXPECT_LE(ends.size(), kStateValueBytesMax);
 }
 
 TEST(DueList, is_shared_without_texts_or_not_at_all_if_it_is_too_large) {
