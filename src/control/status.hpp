@@ -222,7 +222,6 @@ struct ServiceTally {
     bool is_optional = false;
     friend bool operator==(const ServiceTally&, const ServiceTally&) = default;
 
-    [[nodiscard]] std::uint64_t serving() const { return available + proven; }
     [[nodiscard]] std::uint64_t broken() const { return failing + crashed + flapping + lost; }
     [[nodiscard]] std::uint64_t total() const {
         return available + starting + drained + standby + broken();
@@ -312,6 +311,8 @@ struct RetiredView {
     std::vector<std::string> hosts{};
     std::vector<std::string> services{};
     std::vector<std::string> skipped{};  ///< A sentence for each that fits and still runs.
+    /// "db on gamma": the instances of these hosts that callers could still use.
+    std::vector<std::string> in_use{};
 };
 
 /// The name under which `Services::on_change` reports a new `StatusView::index`. No service has it.

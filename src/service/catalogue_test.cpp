@@ -381,6 +381,34 @@ TEST_F(CatalogueTest, the_first_living_host_removes_what_unknown_ones_have_left)
     EXPECT_TRUE(catalogue.host_table().abandoned(now).empty()) << "another one does it";
 }
 
+TEST_F(CatalogueTest, a_host_that_is_expected_back_keeps_its_entries_and_the_time_of_its_stop) {
+    serve(kSelf);
+    const Bytes description = encode(HostDescription{.name = "other"}).value();
+    catalogue.take_entry(now, {{kOther, EntryKind::host}, description});
+    say(kOther, {}, /*is_restarting=*/true, 48h);
+    const HostFacts facts = catalogue.host_table().facts_of(kOther).value();
+    EXPECT_TRUE(facts.is_expected_back);
+    EXPECT_EQ(facts.since, now - 48h);
+    pass(HostTable::kAbandonedAge);
+    EXPECT_TRUE(catalogue.host_table().abandoned(now).empty());
+}
+
+TEST_F(CatalogueTest, a_flapping_last_resort_is_only_damped_if_its_host_says_that_it_passes) {
+    serve(kOther);
+    PublishedStatuses statuses;
+    statuses.add(1, Status::flapping);
+    statuses.failing = statuses.unconfirmed = {1};
+    const auto is_only_damped = [&] {
+        take(kOther, "", encode(statuses).value());
+        return catalogue.host_table().facts_of(kOther).value().instances.at(0).is_only_damped;
+    };
+    EXPECT_FALSE(is_only_damped()) << "its checks may time out";
+    statuses.checks = {{1, {Status::passing, Status::critical}}};
+    EXPECT_FALSE(is_only_damped());
+    statuses.checks = {{1, {Status::passing, Status::warning}}};
+    EXPECT_TRUE(is_only_damped());
+}
+
 TEST_F(CatalogueTest, the_list_counts_and_joins_tags) {
     serve(kSelf);
     serve(kOther);

@@ -18,7 +18,7 @@ enum class Presence : std::uint8_t {
     dead,
     missing,  ///< It announced no stop, and went while this daemon was away.
     stopped,  ///< Its daemon has not returned from a stop, and its services or readers need it.
-    left,     ///< It has gone, and nobody misses it.
+    left,     ///< It has gone, and no service or reader needs it.
     forgotten,
 };
 
@@ -32,6 +32,7 @@ struct InstanceFacts {
     Instant registered{};
     bool is_optional = false;
     std::int64_t maintenance_until_ms = 0;  ///< Of a drain with an end.
+    bool is_only_damped = false;            ///< See HostRecord::is_only_damped.
 };
 
 struct HostFacts {
@@ -49,7 +50,8 @@ struct HostFacts {
     bool is_ephemeral = false;
     bool has_retirement = false;  ///< Also one that has ended with its return.
     bool is_retired = false;
-    bool is_off = false;  ///< See HostRecord::is_off.
+    bool is_off = false;            ///< See HostRecord::is_off.
+    bool is_expected_back = false;  ///< See HostRecord::is_expected_back.
 };
 
 }  // namespace grapevine::service

@@ -56,6 +56,22 @@ Presence HostRecord::presence() const {
     return reported || instances.empty() ? Presence::missing : Presence::forgotten;
 }
 
+bool HostRecord::is_expected_back() const {
+    return statuses.is_restarting && !statuses.has_left && !statuses.is_ephemeral &&
+           !visible.is_up && !visible.is_retired && !visible.description.name.empty() &&
+           presence() >= Presence::left;
+}
+
+bool HostRecord::is_only_damped(const InstanceRecord& instance) const {
+    if (!instance.is_unconfirmed || statuses.status_of(instance.number) != Status::flapping)
+        return false;
+    // One whose checks time out is unconfirmed too.
+    return std::ranges::any_of(statuses.checks, [&](const auto& results) {
+        return results.first == instance.number &&
+               std::ranges::all_of(results.second, [](Status one) { return is_available(one); });
+    });
+}
+
 control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status shown_as) const {
     using enum control::Fallback;
     if (is_available(shown_as)) return none;

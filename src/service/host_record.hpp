@@ -88,6 +88,11 @@ struct HostRecord {
     /// Until when its instances stay although its daemon is gone.
     [[nodiscard]] Instant grace_until() const;
     [[nodiscard]] Presence presence() const;
+    /// It was in use before a clean stop, and should return. Its services had been drained or
+    /// removed, so `presence` has it as gone and no instance is lost with it.
+    [[nodiscard]] bool is_expected_back() const;
+    /// The instance is held as flapping, and its checks pass now. So it is a last resort.
+    [[nodiscard]] bool is_only_damped(const InstanceRecord& instance) const;
     [[nodiscard]] bool hides_instances() const { return visible.is_retired; }
     /// See control::ServiceHost.
     [[nodiscard]] bool is_listed() const {

@@ -196,7 +196,11 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
                     .is_ephemeral = host.statuses.is_ephemeral,
                     .has_retirement = host.retirement.has_value(),
                     .is_retired = host.visible.is_retired,
-                    .is_off = host.is_off()};
+                    .is_off = host.is_off(),
+                    .is_expected_back = host.is_expected_back()};
+    // Otherwise its absence would begin again with each start of this daemon.
+    if (facts.is_expected_back && !host.is_seen_going && host.reported)
+        facts.since = host.reported->written;
     const bool is_older = host.reported && !host.statuses.has_notes;
     if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
@@ -207,7 +211,8 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
         facts.instances.push_back(InstanceFacts{
             instance_id, *instance.name, instance.needs, host.statuses.status_of(instance.number),
             instance.standing.since, host.note_of(instance_id), instance.held.written,
-            instance.is_optional, window == windows.end() ? 0 : window->until_ms});
+            instance.is_optional, window == windows.end() ? 0 : window->until_ms,
+            host.is_only_damped(instance)});
     }
     return facts;
 }
@@ -279,7 +284,8 @@ std::vector<EntryName> HostTable::abandoned(Instant now) const {
         const Instant due = host.visible.is_retired && host.retirement
                                 ? host.retirement->written + kRetiredAge
                                 : std::max(host.since, host.forgotten_at) + kAbandonedAge;
-        if (host.status || now < due || host.presence() < Presence::left) continue;
+        if (host.status || now < due || host.presence() < Presence::left || host.is_expected_back())
+            continue;
         for (const auto& [instance, unused] : host.instances)
             names.push_back({id, EntryKind::instance, instance});
         for (const auto& [instance, unused] : host.notes) names.push_back(note_name(id, instance));

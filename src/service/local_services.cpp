@@ -857,9 +857,10 @@ PublishedStatuses LocalServices::statuses() const {
         // Any program may have opened that port, so readers prefer the other instances.
         if (is_available(status) && instance.awaits_successor_until != kNever)
             statuses.unconfirmed.push_back(registration.number);
-        if (!registration.spec.consul) continue;
+        const bool is_only_damped = status == Status::flapping && health_.passes_now(id);
+        if (!registration.spec.consul && !is_only_damped) continue;
         std::vector<Status> checks = health_.statuses_of(id);
-        if (std::ranges::count(checks, Status::passing) < std::ssize(checks))
+        if (is_only_damped || std::ranges::count(checks, Status::passing) < std::ssize(checks))
             statuses.checks.emplace_back(registration.number, std::move(checks));
     }
     std::ranges::sort(statuses.checks);
@@ -952,6 +953,10 @@ std::vector<MaintenanceWindow> LocalServices::windows() const {
         add_ended(drain.service, drain);
     }
     for (const std::string_view service : ended) add_ended(service, of_host);
+    const bool shows_end = std::ranges::any_of(
+        all, [&](const auto& window) { return window.until_ms >= of_host.until.unix_ms; });
+    if (of_host.until != WallTime() && !shows_end && all.size() < size_max)
+        all.push_back({MaintenanceWindow::kWholeHost, of_host.until.unix_ms});
     return all;
 }
 

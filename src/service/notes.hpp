@@ -77,6 +77,9 @@ struct Testimony {
 
 /// A drain with an announced end.
 struct MaintenanceWindow {
+    /// The number for a drained host without instances. No instance has it.
+    static constexpr std::uint32_t kWholeHost = UINT32_MAX;
+
     std::uint32_t number = 0;  ///< Of the instance; 0: its program has ended meanwhile.
     std::int64_t until_ms = 0;
     std::string service{};  ///< This and the next only without a number.

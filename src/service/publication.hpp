@@ -73,7 +73,7 @@ struct PublishedStatuses {
     /// Its daemon writes notes. An older one would leave those of its successor as they are.
     bool has_notes = false;
     /// The status of each check, for the instances of Consul's clients whose checks do not all
-    /// pass. By number.
+    /// pass, and for flapping instances whose checks pass now. By number.
     std::vector<std::pair<std::uint32_t, std::vector<Status>>> checks{};
     /// The numbers of the instances that run, and that only their checks exclude; sorted.
     std::vector<std::uint32_t> failing{};

@@ -173,8 +173,9 @@ void Registry::feed_publisher() {
     const bool has_joined =
         (own != table.records().end() && own->second.described) ||
         (follower_.is_loaded() && !follower_.is_partial() && table.has_company());
-    has_services_ = has_services_ || (is_ephemeral_ && has_joined) || local_.size() > 0 ||
-                    catalogue_.size() > 0;
+    const bool should_return = was_in_use_ && is_restarting_ && !has_left_ && !is_ephemeral_;
+    has_services_ = has_services_ || should_return || (is_ephemeral_ && has_joined) ||
+                    local_.size() > 0 || catalogue_.size() > 0;
     if (!reads_ && follower_.is_loaded()) reads_ = catalogue_.own_reads();
     const Versions present{local_.version(),
                            notes_.version(),
@@ -198,7 +199,7 @@ void Registry::feed_publisher() {
         });
     }
     EncodedEntries encoded;
-    const bool is_missed = local_.size() > 0 || (has_services_ && reads_ && !reads_->empty());
+    const bool is_missed = is_in_use() || should_return;
     // The description also says that this host is expected, to those that start after its death.
     if (is_missed || ((has_joined || has_services_) && !has_left_ && !is_restarting_))
         encoded[{self_, EntryKind::host}] = encode(*description, manifest_of(wanted));

@@ -81,6 +81,12 @@ public:
         tcp_ = std::move(numbers);
     }
     void set_ephemeral(bool is_ephemeral) { is_ephemeral_ = is_ephemeral; }
+    /// This host has services or readers.
+    [[nodiscard]] bool is_in_use() const {
+        return local_.size() > 0 || (has_services_ && reads_ && !reads_->empty());
+    }
+    /// Before `announce_restart`: it has had some lately, so the others should miss it.
+    void note_recent_use() { was_in_use_ = true; }
 
     [[nodiscard]] LocalServices& local() { return local_; }
     [[nodiscard]] Follower& follower() { return follower_; }
@@ -159,6 +165,7 @@ private:
     Ending ending_ = Ending::daemon;
     bool has_left_ = false;
     bool is_ephemeral_ = false;
+    bool was_in_use_ = false;
     std::optional<std::vector<std::uint32_t>> reads_;
     /// The overlay has had a service since the daemon started. Until then, nothing is published
     /// about readers, so that an overlay without services does not pay for them.

@@ -448,6 +448,18 @@ std::set<Probes::Key> Selector::proven() const {
     return all;
 }
 
+std::set<Probes::Key> Selector::still_open() const {
+    std::set<Probes::Key> all;
+    for (const auto& [name, interest] : interests_) {
+        for (const auto& [key, evidence] : interest.outlook->evidence) {
+            if (evidence.daemon == control::Evidence::Daemon::silent &&
+                evidence.port == control::Evidence::Port::accepts && !evidence.has_break)
+                all.insert(key);
+        }
+    }
+    return all;
+}
+
 std::set<MemberId> Selector::misaddressed() const {
     std::set<MemberId> all;
     for (const auto& [name, interest] : interests_)

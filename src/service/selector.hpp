@@ -103,6 +103,8 @@ public:
     [[nodiscard]] std::vector<std::string> reserves_in_use(Instant now) const;
     /// The instances of silent daemons that are known to work; see control::is_proven.
     [[nodiscard]] std::set<Probes::Key> proven() const;
+    /// The instances of silent daemons whose ports have never stopped accepting connections.
+    [[nodiscard]] std::set<Probes::Key> still_open() const;
     /// Whether no member answers this host, which has lost two or more by that.
     [[nodiscard]] bool is_cut_off() const { return collector_.is_cut_off(); }
     [[nodiscard]] std::uint64_t probes_begun() const { return probes_.begun(); }

@@ -147,8 +147,11 @@ void Clerk::wish_for_hosts(const Overview& overview, bool has_company, Wishes& w
     for (const HostView& host : overview.hosts) {
         const service::EntryName name{host.id, service::EntryKind::retirement};
         const std::int64_t absent_ms = overview.now_ms - host.since_ms;
-        const bool has_lapsed = host.is_ephemeral ? absent_ms >= kEphemeralMs
-                                                  : host.has_failed() && absent_ms >= kPermanentMs;
+        // A retirement would end the maintenance of a host that is being installed again.
+        const bool is_overdue = host.is_overdue(overview.now_ms);
+        const bool is_given_up = (is_overdue && host.is_replaced) ||
+                                 ((is_overdue || host.has_failed()) && absent_ms >= kPermanentMs);
+        const bool has_lapsed = host.is_ephemeral ? absent_ms >= kEphemeralMs : is_given_up;
         if (host.is_retired) continue;
         if (!host.is_present() && (host.is_dismissed || (has_lapsed && has_company))) {
             // Lookups and drains go by the retirement, so a person's dismissal must not wait.

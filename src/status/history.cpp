@@ -59,6 +59,7 @@ void fields(auto& coder, Of<History::Run> auto& run) {
     coder.fixed("history.complete_since", run.complete_since_ms);
     coder.fixed("history.written", run.written_ms);
     coder.flag("history.is_closed", run.is_closed);
+    if (coder.has_rest(run.used_ms != 0)) coder.fixed("history.used", run.used_ms);
 }
 
 void fields(auto& coder, Of<History::Served> auto& served) {
@@ -83,6 +84,7 @@ History::History(const std::string& overlay, const std::vector<storage::Entry>& 
         const ByteView value = storage::checked_value(entry).value_or(ByteView());
         if (entry.key == kRunKey) {
             if (const auto run = decode_beginning<Run>(value)) run_ = *run;
+            if (run_) used_ms_ = run_->used_ms;
             continue;
         }
         if (entry.key == kServedKey) served_ = decode_beginning<Served>(value).value_or(Served());
@@ -181,7 +183,7 @@ void History::release(const Row& row) {
 
 storage::Batch History::save(std::int64_t now_ms, bool is_closed) {
     const std::int64_t began_ms = run_ ? std::min(run_->complete_since_ms, now_ms) : now_ms;
-    run_ = Run{std::max(began_ms, removed_until_ms_), now_ms, is_closed};
+    run_ = Run{std::max(began_ms, removed_until_ms_), now_ms, is_closed, used_ms_};
     storage::Batch batch;
     for (const Number number : unsaved_) {
         std::string key = fmt::format("{:016x}", number);

@@ -38,7 +38,7 @@ struct StoredAlert {
 /// `history/OVERLAY`:
 ///
 ///     NUMBER   an entry; 16 hexadecimal digits
-///     run      since when it is complete, and when it was last written or closed
+///     run      since when it is complete, its last write, and the last use of this host
 ///     served   the services that had an available instance, and the critical alerts
 ///
 /// Values have a checksum and begin with the number of their format. Later releases may add fields
@@ -65,7 +65,8 @@ public:
     struct Run {
         std::int64_t complete_since_ms = 0;
         std::int64_t written_ms = 0;
-        bool is_closed = false;  ///< It has recorded everything up to `written_ms`, and no more.
+        bool is_closed = false;    ///< It has recorded everything up to `written_ms`, and no more.
+        std::int64_t used_ms = 0;  ///< When this host last had services or readers; 0: never.
     };
     struct Served {
         std::vector<std::string> names;
@@ -91,6 +92,9 @@ public:
     bool set_served(std::vector<std::string> services, std::vector<StoredAlert> alerts = {});
     [[nodiscard]] const std::vector<std::string>& served() const { return served_.names; }
     [[nodiscard]] const auto& alerts() const { return served_.alerts; }
+    /// See Run. It is written with the next `save`.
+    void set_used(std::int64_t now_ms) { used_ms_ = now_ms; }
+    [[nodiscard]] std::int64_t used_ms() const { return used_ms_; }
 
     /// The writes that make the disk equal to this, once they have `saved`. One at a time.
     [[nodiscard]] storage::Batch save(std::int64_t now_ms, bool is_closed);
@@ -141,6 +145,7 @@ private:
     /// Sources that have lost entries, and still have more than their share.
     std::set<Source> noisy_;
     std::optional<Run> run_;
+    std::int64_t used_ms_ = 0;
     Served served_;
     bool is_served_unsaved_ = false;
     bool is_served_saving_ = false;

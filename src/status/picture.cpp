@@ -47,7 +47,7 @@ void set_gone(InstanceView& instance, InstanceState state, std::string_view reas
 
 /// Whether `host` is the one that is dismissed, and has not failed again since.
 bool covers(const service::Dismissal& dismissal, const HostView& host) {
-    return host.has_failed() &&
+    return (host.has_failed() || host.is_expected_back) &&
            (!host.is_seen_going || host.since_ms <= dismissal.at_ms + kClockToleranceMs);
 }
 
@@ -65,6 +65,7 @@ auto find_host(auto& hosts, MemberId id) {
 void forget(HostView& host, std::string_view reason) {
     host.presence = Presence::forgotten;
     host.is_dismissed = true;
+    host.is_expected_back = false;
     host.bulletin.windows.clear();
     // What was out on purpose is not lost with its host.
     std::erase_if(host.instances, [](const InstanceView& each) {
@@ -76,6 +77,12 @@ void forget(HostView& host, std::string_view reason) {
 }
 
 }  // namespace
+
+bool HostView::is_overdue(std::int64_t now_ms) const {
+    return is_expected_back && std::ranges::all_of(bulletin.windows, [&](const auto& window) {
+               return window.until_ms <= now_ms;
+           });
+}
 
 HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                  std::string_view zone_label) {
@@ -90,7 +97,8 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                   .has_retirement = facts.has_retirement,
                   .is_retired = facts.is_retired,
                   .is_up = facts.is_up,
-                  .is_off = facts.is_off};
+                  .is_off = facts.is_off,
+                  .is_expected_back = facts.is_expected_back};
     host.zone = control::zone_of(facts.labels, zone_label);
     const auto& drain = host.bulletin.drain;
     for (service::InstanceFacts& each : facts.instances) {
@@ -104,7 +112,8 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                          .has_note = each.note.has_value(),
                          .registered_ms = time.ms_of(each.registered),
                          .is_optional = each.is_optional,
-                         .maintenance_until_ms = each.maintenance_until_ms});
+                         .maintenance_until_ms = each.maintenance_until_ms,
+                         .is_only_damped = each.is_only_damped});
         if (each.note) {
             instance.reason = std::move(each.note->text);
             instance.since_ms = each.note->since_ms;

@@ -27,6 +27,8 @@ struct InstanceView {
     bool is_optional = false;
     std::int64_t maintenance_until_ms = 0;  ///< Of a drain with an end.
     bool is_proven = false;                 ///< It is lost, and this daemon knows that it works.
+    bool is_port_open = false;    ///< It is lost, and its port accepts connections from this host.
+    bool is_only_damped = false;  ///< See service::HostRecord.
 };
 
 struct HostView {
@@ -44,12 +46,15 @@ struct HostView {
     bool is_retired = false;
     bool is_up = true;  ///< It is there, or its daemon has only just ended.
     bool is_off = false;
-    bool is_dismissed = false;  ///< Or replaced. Set by `apply_dismissals`.
+    bool is_expected_back = false;  ///< See service::HostRecord.
+    bool is_dismissed = false;      ///< Or replaced. Set by `apply_dismissals`.
 
     [[nodiscard]] bool is_present() const { return presence <= service::Presence::suspect; }
     [[nodiscard]] bool has_failed() const {
         return !is_present() && presence < service::Presence::left;
     }
+    /// It is expected back, and has announced no maintenance that still lasts.
+    [[nodiscard]] bool is_overdue(std::int64_t now_ms) const;
 };
 
 [[nodiscard]] HostView view_of(service::HostFacts facts, const service::OverlayTime& time,

@@ -70,6 +70,18 @@ std::string where_of(const std::vector<ProblemDetail>& details) {
 // -- Members and zones --
 
 std::string_view silence_of(const HostView& host) {
+    if (host.is_expected_back && !host.bulletin.windows.empty())
+        return "it was stopped for a maintenance, whose announced end has passed";
+    if (host.is_expected_back) {
+        return host.is_off
+                   ? "its machine was shut down, and had services or readers in its last day"
+                   : "its daemon was stopped, and had services or readers in its last day";
+    }
+    if (std::ranges::any_of(host.instances, &InstanceView::is_port_open)) {
+        return host.presence == service::Presence::stopped
+                   ? "its daemon was stopped, but ports of its services still answer"
+                   : "its daemon is silent, but ports of its services still answer";
+    }
     if (host.presence == service::Presence::stopped)
         return "its daemon was stopped, and has services or readers that were not drained";
     return host.presence == service::Presence::missing
@@ -79,31 +91,42 @@ std::string_view silence_of(const HostView& host) {
 
 ProblemView with_silent(ProblemView problem, const Hosts& silent, const Tallies& tallies) {
     std::set<std::string> services;
+    std::set<std::string> usable;
     for (const HostView* host : silent) {
-        if (!host->has_failed()) continue;
+        if (host->is_present()) continue;
         problem.details.push_back({host->name, control::id_text(host->id), "",
                                    std::string(silence_of(*host)), host->since_ms});
         // An isolated host does not know who is dead, so its problem must not continue theirs.
         if (problem.kind != ProblemKind::isolated)
             problem.absorbed.push_back("member:" + host->name);
         for (const InstanceView& instance : host->instances) {
-            if (instance.state == InstanceState::lost) services.insert(instance.service);
+            if (instance.state != InstanceState::lost) continue;
+            services.insert(instance.service);
+            if (is_still_usable(*host, instance, tallies)) usable.insert(instance.service);
         }
     }
     for (const std::string& name : services)
         problem.consequences.push_back(consequence_for(tallies.at(name)));
-    const bool is_in_use = std::ranges::any_of(services, [&](const std::string& name) {
-        return tallies.at(name).proven > 0 || tallies.at(name).is_reserve_in_use;
-    });
     // A host that is cut off from a large overlay has no member that it could dismiss.
     if (problem.details.empty()) return problem;
     problem.is_dismissable = true;
-    problem.cure += is_in_use
-                        ? "; its instances can still get requests, and this ends that: grapevine "
-                        : "; if that is for good: grapevine ";
-    problem.cure +=
-        (problem.details.size() == 1 ? "retire --host " + shell_word(problem.details.front().host)
-                                     : "dismiss " + shell_word(problem.id));
+    // People paste the commands of a page, and a retirement would fail these requests.
+    const bool is_one = problem.details.size() == 1;
+    if (!usable.empty()) {
+        problem.cure = fmt::format(
+            "{} instances can still get requests, so do not retire {}; look for a stopped or hung "
+            "daemon, or a firewall that drops the overlay's UDP port; see what still works: "
+            "grapevine service show {}",
+            is_one ? "its" : "the silent hosts'", is_one ? "it" : "them",
+            shell_word(*usable.begin()));
+    } else if (is_one) {
+        problem.cure += "; if it is gone for good: grapevine retire --host " +
+                        shell_word(problem.details.front().host);
+    } else {
+        problem.cure += fmt::format(
+            "; if all {} hosts are gone for good, this retires them: grapevine dismiss {}",
+            problem.details.size(), shell_word(problem.id));
+    }
     return problem;
 }
 
@@ -147,18 +170,23 @@ void add_failed(Hosts failed, const Tallies& tallies, std::vector<ProblemView>& 
         const auto all_have = [&](const auto& value, auto field) {
             return std::ranges::count(group, value, field) == std::ssize(group);
         };
-        const bool are_stopped = all_have(service::Presence::stopped, &HostView::presence);
-        ProblemView problem{.id = "member:" + first.name,
-                            .kind = ProblemKind::member_dead,
-                            .text = first.name + (are_stopped ? " has not returned" : " is dead"),
-                            .cure = "look at that machine and its daemon",
-                            .zone = all_have(first.zone, &HostView::zone) ? first.zone : ""};
+        const bool are_stopped = std::ranges::all_of(group, [](const HostView* host) {
+            return host->presence == service::Presence::stopped || host->is_expected_back;
+        });
+        ProblemView problem{
+            .id = "member:" + first.name,
+            .kind = ProblemKind::member_dead,
+            .text = first.name + (are_stopped ? " has not returned" : " is dead"),
+            .cure = "look at that machine and its daemon; see what happened: grapevine history " +
+                    shell_word(first.name),
+            .zone = all_have(first.zone, &HostView::zone) ? first.zone : ""};
         if (!all_have(first.name, &HostView::name)) {
             problem.text =
                 fmt::format("{} hosts {}: {}", group.size(),
                             are_stopped ? "have not returned" : "are dead", names_of(group));
             problem.cure =
-                "look at what they share; give hosts that come and go the setting ephemeral";
+                "look at what they share; give hosts that come and go the setting ephemeral; see "
+                "what happened: grapevine history --kind member";
         }
         problems.push_back(with_silent(std::move(problem), group, tallies));
     }
@@ -173,7 +201,8 @@ ProblemView isolation_of(const std::string& own_name, const Hosts& others, const
                      .severity = Severity::error,
                      .text = own_name + " reaches no other member",
                      .reason = names_of(others, calm) + " do not answer",
-                     .cure = "look at the network of this host first, then at the others"},
+                     .cure = "look at the network of this host first, then at the others; test the "
+                             "links: grapevine reachability"},
                     others, tallies);
     // It began with the last death. While members are left, Incidents dates it.
     if (calm.hosts == 0 && std::ranges::all_of(others, &HostView::has_failed)) {
@@ -223,12 +252,17 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
                              .severity = Severity::error,
                              .text = fmt::format("zone {} is unreachable", zone),
                              .reason = "none of its members answers: " + names_of(hosts),
-                             .cure = "look at the link to that zone, and whether its hosts run",
+                             .cure = "look at the link to that zone, and whether its hosts run; "
+                                     "test the links: grapevine reachability",
                              .zone = zone},
                             hosts, tallies));
             continue;
         }
         std::ranges::copy_if(hosts, std::back_inserter(failed), &HostView::has_failed);
+    }
+    // These take no part in the above, because a planned stop is no sign of a partition.
+    for (const HostView& host : overview.hosts) {
+        if (host.is_overdue(overview.now_ms) && !host.is_replaced) failed.push_back(&host);
     }
     add_failed(std::move(failed), tallies, problems);
 }
@@ -247,8 +281,10 @@ ProblemView instance_problem(InstanceState state, const Tally& tally,
     if (state == InstanceState::crashed) {
         problem.kind = ProblemKind::service_crashed;
         problem.text = fmt::format("{} crashed on {}", name, where);
-        problem.cure = "read its log and start it again; if it is not needed: grapevine dismiss " +
-                       shell_word(problem.id);
+        problem.cure = fmt::format(
+            "read its log and start it again; see how it ended: grapevine service show {}; if it "
+            "is not needed: grapevine dismiss {}",
+            shell_word(name), shell_word(problem.id));
         // An expected service would still be down after the dismissal.
         if (tally.serving() == 0 && (tally.needs > 0 || tally.is_lost))
             problem.cure += " && grapevine retire --service " + shell_word(name);
@@ -257,7 +293,7 @@ ProblemView instance_problem(InstanceState state, const Tally& tally,
         problem.kind = ProblemKind::service_flapping;
         problem.text = fmt::format("{} is flapping on {}", name, where);
         problem.cure =
-            "it is listed again when it has worked for a while; see why it fails: "
+            "it is only a last resort until it has worked for a while; see why it fails: "
             "grapevine history " +
             name;
     } else if (state == InstanceState::warning) {
@@ -327,7 +363,7 @@ ProblemView shortage_of(const Tally& tally, const Overview& overview) {
             .reason = fmt::format("{}, and {}{}", demand, why_missing(tally),
                                   ephemeral_losses(tally.name, overview)),
             .cure = fmt::format(
-                "{}; {}",
+                "see what happened: grapevine history {}; {}; {}", shell_word(tally.name),
                 tally.drained > 0 || tally.overrun ? "restore or start instances"
                 : tally.standby > 0                ? "promote a standby"
                                                    : "start more instances",
@@ -396,9 +432,9 @@ ProblemView unserved_problem(const Tally& tally) {
                         .text = witness_text(first),
                         .service = tally.name,
                         .rests_on_testimony = true};
-    const std::string if_gone =
-        fmt::format("if it is no longer used, run on {}: grapevine dismiss {}", first.host,
-                    shell_word(problem.id));
+    const std::string if_gone = fmt::format(
+        "see its instances: {}; if it is no longer used, run on {}: grapevine dismiss {}", show,
+        first.host, shell_word(problem.id));
     if (first.testimony.cause == Cause::outdated_file) {
         problem.reason = "the renderer has ended, keeps an old list, or cannot reload its program";
         problem.cure = "start or repair the renderer; " + if_gone;
@@ -488,8 +524,9 @@ void absorb_results(const Overview& overview, const LastChange& last_change,
         });
         if (!follows_from(*condition, *cause, last_change)) continue;
         if (condition->kind == control::ConditionKind::reserve_in_use) {
-            result->text = fmt::format("{} is still used on {}, although its daemon is silent",
-                                       condition->subject, where_of(result->details));
+            result->text = fmt::format(
+                "{} is still used on {}: callers there get instances that run on a silent host",
+                condition->subject, where_of(result->details));
         }
         cause->results.push_back(id);
         absorb(*cause, std::move(*result));
@@ -574,9 +611,11 @@ void add_dismissals(const HostView& host, bool is_isolated, const std::set<std::
         dismissed.ids.push_back(fmt::format("{}:{}", kind, name));
         return true;
     };
-    if (host.has_failed()) {
-        if (is_isolated) dismissed.ids.emplace_back("isolated");
-        if (is_isolated || is_named("zone", host.zone) || is_named("member", host.name)) {
+    if (host.has_failed() || host.is_overdue(now_ms)) {
+        if (is_isolated && host.has_failed()) dismissed.ids.emplace_back("isolated");
+        const bool is_in_partition =
+            host.has_failed() && (is_isolated || is_named("zone", host.zone));
+        if (is_in_partition || is_named("member", host.name)) {
             dismissed.dismissals.push_back({host.id, "", now_ms});
             dismissed.has_hosts = true;
         }

@@ -341,6 +341,7 @@ struct IncidentsTest : ProblemsTest {
             if (name.kind == service::EntryKind::retirement) {
                 service::HostFacts& gone = host(name.host.value());
                 gone.has_retirement = gone.is_retired = content.has_value();
+                if (content) gone.is_expected_back = false;
                 if (content) gone.presence = Presence::forgotten;
             } else if (content) {
                 expected[name.id] = service::decode_expected(*content).value();
@@ -377,6 +378,11 @@ struct IncidentsTest : ProblemsTest {
     void kill(std::uint64_t number) {
         set(number, Presence::dead);
         host(number).since = now();
+    }
+    void shut_down(std::uint64_t number) {
+        set(number, Presence::left);
+        host(number).since = now();
+        host(number).is_expected_back = true;
     }
     void repair(std::uint64_t number, const std::string& service) {
         host(number).instances.clear();
@@ -746,6 +752,88 @@ TEST_F(IncidentsTest, the_history_has_no_outage_while_the_reserve_works) {
     EXPECT_EQ(entries_in(IncidentLog::kOutageMinMs), 0U);
     set(2, Presence::alive);
     EXPECT_EQ(entries_in(0), 2U);
+}
+
+TEST_F(IncidentsTest, the_history_has_an_outage_that_only_callers_see) {
+    History history("demo", {});
+    IncidentLog log(history);
+    const auto entries_after = [&](std::int64_t time_ms) {
+        now_ms += time_ms;
+        return log.follow(now_ms, tally_services(overview()), view(), IncidentLog::Lists::whole);
+    };
+    add(2, "db");
+    auto& said = host(3).bulletin.testimonies;
+    said = {{.service = "db", .cause = service::Testimony::Cause::unreachable, .since_ms = now_ms}};
+    EXPECT_TRUE(entries_after(0).empty() && entries_after(60'000).empty());
+    said.front().is_insistent = true;
+    EXPECT_TRUE(entries_after(0).empty());
+    EXPECT_EQ(entries_after(10'000).at(0).reason, "callers on h3 reach no instance of db");
+    said.clear();
+    EXPECT_EQ(entries_after(10'000).at(0).reason, "after 80 s");
+}
+
+TEST_F(IncidentsTest, a_host_that_stays_off_is_a_warning_after_its_maintenance_for_30_days) {
+    host(2).bulletin.windows = {{service::MaintenanceWindow::kWholeHost, now_ms + 400'000}};
+    shut_down(2);
+    pass(400);
+    EXPECT_TRUE(shown.problems.empty());
+    pass(300);
+    EXPECT_EQ(texts(), Texts{"h2 has not returned"});
+    EXPECT_EQ(pages, Texts());
+    pass(1);
+    EXPECT_EQ(pages, Texts{"+member_dead member:h2"});
+    now_ms = time.ms_of(host(2).since) + Clerk::kPermanentMs - 1000;
+    pass(1);
+    EXPECT_FALSE(host(2).is_retired);
+    pass(1);
+    EXPECT_TRUE(host(2).is_retired);
+}
+
+TEST_F(IncidentsTest, a_host_that_stays_off_makes_no_partition_and_can_be_dismissed) {
+    shut_down(2);
+    kill(9);
+    pass(400);
+    EXPECT_EQ(pages, Texts{"+member_dead member:h2"});
+    ASSERT_TRUE(dismiss("h2"));
+    EXPECT_EQ(texts(), Texts{"h9 is dead"});
+}
+
+TEST_F(IncidentsTest, a_host_that_is_installed_again_keeps_its_maintenance_and_then_retires) {
+    host(2).bulletin.windows = {{0, now_ms + 100'000, "db"}};
+    host(2).is_replaced = true;
+    shut_down(2);
+    pass(100);
+    EXPECT_FALSE(host(2).is_retired);
+    pass(1);
+    EXPECT_TRUE(host(2).is_retired && shown.problems.empty());
+}
+
+TEST_F(IncidentsTest, a_flapping_instance_serves_while_it_passes_and_there_is_no_other) {
+    service::InstanceFacts& web = add(2, "web", Status::flapping);
+    web.is_only_damped = true;
+    pass(200);
+    EXPECT_EQ(pages, Texts());
+    EXPECT_EQ(shown.problems.at(0).severity, Severity::warning);
+    web.is_only_damped = false;
+    pass(61);
+    EXPECT_EQ(pages, Texts{"+service_down:web"});
+    web.is_only_damped = true;
+    add(3, "web").needs = 2;
+    EXPECT_EQ(texts().back(), "- web has 1 of the 2 instances that it needs");
+}
+
+TEST_F(IncidentsTest, nobody_is_told_to_retire_a_host_whose_ports_answer) {
+    add(2, "db");
+    kill(2);
+    const std::string cure = view().problems.at(0).cure;
+    EXPECT_EQ(cure.find("grapevine "), cure.find("grapevine history h2"));
+    Overview all = plain_overview();
+    EXPECT_EQ(plan_retirement(all, {{"h2"}}).value().view.in_use, Texts());
+    all.hosts.at(1).instances.at(0).is_port_open = true;
+    const control::ProblemView problem = find_problems(all, tally_services(all)).problems.at(0);
+    EXPECT_TRUE(problem.reason.ends_with("still answer"));
+    EXPECT_EQ(problem.cure.substr(problem.cure.find("grapevine ")), "grapevine service show db");
+    EXPECT_EQ(plan_retirement(all, {{"h2"}}).value().view.in_use, Texts{"db on h2"});
 }
 
 TEST_F(IncidentsTest, of_a_replaced_host_only_the_services_that_served_are_missed) {

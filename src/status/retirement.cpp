@@ -102,10 +102,12 @@ Outcome<RetirementPlan> plan_retirement(const Overview& overview,
         for (const Candidate* each : GV_TRY(meant_by(pattern, all))) meant.insert(each);
     }
     RetirementPlan plan;
+    std::set<MemberId> retired;
     for (const Candidate* each : meant) {
         if (each->obstacle) {
             plan.view.skipped.push_back(each->obstacle->message);
         } else if (each->host != kNobody) {
+            retired.insert(each->host);
             plan.view.hosts.push_back(each->name);
             plan.writes.emplace_back(service::EntryName{each->host, service::EntryKind::retirement},
                                      encode(service::Retirement{overview.now_ms}));
@@ -116,8 +118,11 @@ Outcome<RetirementPlan> plan_retirement(const Overview& overview,
                 encode(service::ExpectedService{.retired_ms = overview.now_ms}));
         }
     }
+    const Tallies tallies = tally_services(overview);
     for (const HostView& host : overview.hosts) {
         for (const InstanceView& each : host.instances) {
+            if (retired.contains(host.id) && is_still_usable(host, each, tallies))
+                plan.view.in_use.push_back(fmt::format("{} on {}", each.id, host.name));
             if (each.state == control::InstanceState::crashed &&
                 std::ranges::binary_search(plan.view.services, each.service))
                 plan.dismissals.push_back({host.id, each.id, each.since_ms});
@@ -127,6 +132,7 @@ Outcome<RetirementPlan> plan_retirement(const Overview& overview,
     std::ranges::sort(plan.view.hosts);
     plan.view.hosts.erase(std::ranges::unique(plan.view.hosts).begin(), plan.view.hosts.end());
     std::ranges::sort(plan.view.skipped);
+    std::ranges::sort(plan.view.in_use);
     return plan;
 }
 

@@ -24,6 +24,7 @@ void count_instance(Tally& tally, const HostView& host, const InstanceView& inst
     tally.failing += state == failing ? 1 : 0;
     tally.crashed += state == crashed ? 1 : 0;
     tally.flapping += state == flapping ? 1 : 0;
+    tally.damped += state == flapping && instance.is_only_damped ? 1 : 0;
     tally.lost += state == lost ? 1 : 0;
     tally.proven += state == lost && instance.is_proven ? 1 : 0;
     tally.standby += state == standby ? 1 : 0;
@@ -93,6 +94,13 @@ control::ProblemDetail detail_of(const HostView& host, const InstanceView& insta
     return {host.name, control::id_text(host.id), instance.id, instance.reason, instance.since_ms};
 }
 
+bool is_still_usable(const HostView& host, const InstanceView& instance, const Tallies& tallies) {
+    using enum control::InstanceState;
+    if (instance.state != lost) return instance.state == passing || instance.state == warning;
+    return instance.is_proven || instance.is_port_open ||
+           (!host.is_off && tallies.at(instance.service).is_reserve_in_use);
+}
+
 Tallies tally_services(const Overview& overview) {
     Tallies tallies;
     for (const Calm::Service& calm : overview.calm.services) {
@@ -149,6 +157,8 @@ std::string supply_text(const Tally& tally) {
         return fmt::format("{} has {} of the {} instances that it needs", tally.name,
                            tally.serving(), tally.needs);
     }
+    if (tally.available + tally.proven == 0)
+        return tally.name + " is served only by flapping instances, which pass their checks now";
     if (tally.available == 0) return tally.name + " is served by instances whose daemon is silent";
     return fmt::format("{} has {} of {} instances", tally.name, tally.available, tally.total());
 }

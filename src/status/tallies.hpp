@@ -58,6 +58,7 @@ struct Witness {
 };
 
 struct Tally : control::ServiceTally {
+    std::uint64_t damped = 0;   ///< Of the flapping ones: their checks pass now.
     std::uint64_t coming = 0;   ///< Starting or drained for less than kDeployMs.
     std::uint64_t opening = 0;  ///< Of these, the starting ones.
     /// Drained with an end that has not come, also if their programs have ended.
@@ -72,6 +73,10 @@ struct Tally : control::ServiceTally {
     bool is_reserve_in_use = false;
     std::vector<Witness> witnesses{};  ///< The insistent ones first.
 
+    /// Damped instances get requests only while there is no better one.
+    [[nodiscard]] std::uint64_t serving() const {
+        return available + proven > 0 ? available + proven : damped;
+    }
     /// All its instances are in an announced maintenance.
     [[nodiscard]] bool is_excused() const { return in_maintenance > 0 && on_duty == 0 && !is_lost; }
     /// No instance serves, although one should. Testimony does not count for this.
@@ -90,6 +95,9 @@ using Tallies = std::map<std::string, Tally>;
 [[nodiscard]] control::ServiceDiagnosis diagnose(const Overview& overview,
                                                  const std::string& service);
 [[nodiscard]] control::ProblemDetail detail_of(const HostView& host, const InstanceView& instance);
+/// Of an instance whose host is gone: callers can still get it, as far as this host knows.
+[[nodiscard]] bool is_still_usable(const HostView& host, const InstanceView& instance,
+                                   const Tallies& tallies);
 
 /// "web has 1 of 2 instances"
 [[nodiscard]] std::string supply_text(const Tally& tally);

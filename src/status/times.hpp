@@ -21,5 +21,7 @@ inline constexpr Duration kRelapseTime = std::chrono::minutes(1);
 /// A daemon that has started, has hung or was on the small side of a partition has found the others
 /// and their news within this time.
 inline constexpr Duration kCatchUpTime = std::chrono::seconds(5);
+/// A host that had services or readers within this time before a clean stop is expected back.
+inline constexpr Duration kRecentUseTime = std::chrono::days(1);
 
 }  // namespace grapevine::status

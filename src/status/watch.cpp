@@ -106,9 +106,11 @@ Overview Watch::overview(Instant now, const std::string& named) const {
     });
     apply_dismissals(made.hosts);
     for (HostView& host : made.hosts) {
-        if (host.is_up || proven_.empty()) continue;
-        for (InstanceView& instance : host.instances)
+        if (host.is_up || (proven_.empty() && open_ports_.empty())) continue;
+        for (InstanceView& instance : host.instances) {
             instance.is_proven = proven_.contains({host.id, instance.id});
+            instance.is_port_open = open_ports_.contains({host.id, instance.id});
+        }
     }
     return made;
 }
@@ -325,6 +327,12 @@ void Watch::add_conditions(Instant now, std::vector<control::Condition>& found) 
     }
 }
 
+void Watch::follow_use(Instant now) {
+    const bool was_in_use = std::exchange(is_in_use_, registry_.is_in_use());
+    if (was_in_use || is_in_use_) history_.set_used(ms_of(now));
+    if (was_in_use && !is_in_use_) save_at_ = std::min(save_at_, now + kSavePause);
+}
+
 void Watch::begin(Instant now) {
     is_recording_ = true;
     const auto self = host_of(registry_.self());
@@ -370,6 +378,7 @@ void Watch::advance(Instant now) {
         if (is_recording_) end(now);
         return;
     }
+    follow_use(now);
     if (!is_recording_) begin(now);
     if (!is_settled_ && follower.is_settled()) settle(now);
     if (is_settled_ && !census_->is_for(registry_.self(), zone_label_)) count_all();
@@ -452,6 +461,9 @@ void Watch::saved(Instant now, bool is_written) {
 
 void Watch::close(Instant now) {
     is_closed_ = true;
+    follow_use(now);
+    const std::int64_t used_ms = history_.used_ms();
+    if (used_ms != 0 && used_ms > ms_of(now - kRecentUseTime)) registry_.note_recent_use();
     if (is_recording_) end(now);
 }
 
@@ -497,6 +509,7 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
         }
     }
     take(proven_, registry_.selector().proven());
+    take(open_ports_, registry_.selector().still_open());
     if (is_cut_off_ != registry_.selector().is_cut_off()) rest_until_ = now;
     take(is_cut_off_, registry_.selector().is_cut_off());
     if (now - before > kStallMin) caught_up_at_ = now + kCatchUpTime;

@@ -126,6 +126,8 @@ private:
     void add_dismissals(const std::vector<service::Dismissal>& more);
     [[nodiscard]] std::int64_t last_change_ms(Instant now, const std::string& service) const;
     void follow_dismissals(service::Moment moment);
+    /// Stores when this host last had services or readers.
+    void follow_use(Instant now);
     void begin(Instant now);
     void settle(Instant now);
     void look_at(Instant now, MemberId id);
@@ -145,6 +147,8 @@ private:
     std::set<std::string> common_conditions_;  ///< See service::NoteWriter::set_conditions.
     std::vector<service::Testimony> testimonies_;
     std::set<service::Probes::Key> proven_;
+    std::set<service::Probes::Key> open_ports_;
+    bool is_in_use_ = false;
     bool is_cut_off_ = false;
     std::set<std::string> in_doubt_;  ///< The services with lost instances that may still work.
     Instant read_at_ = Instant::min();

@@ -8,7 +8,7 @@ import signal
 import sys
 
 from daemons import FAILED, NOT_FOUND, OK, SLOW_DEATHS, UNREACHABLE, taken_port, until
-from harness import KEY, agents, check, main
+from harness import KEY, agents, all_see, check, main
 from test_lists import Overlay, run_in_parallel
 
 PROBLEMS = 6
@@ -85,6 +85,7 @@ def test_a_death_is_a_problem_until_it_is_dismissed_and_stays_in_the_history():
         says(one, "status", "1 of 1 instance")
         victim.kill()
         _, out = says(one, "status", "1 problem", "victim is dead", "effect: db")
+        check(" grapevine history victim\n" in out, "it says how to find the cause", out)
         check("grapevine retire --host victim" in out, "it says how to end the problem", out)
         report = json.loads(one.run("status", "--json")[1])
         check([each["id"] for each in report["overlays"][0]["problems"]] == ["member:victim"],
@@ -99,6 +100,57 @@ def test_a_death_is_a_problem_until_it_is_dismissed_and_stays_in_the_history():
         check(out.index("victim died") < out.index("did not run"), "the oldest is first", out)
         check("no complete history before" in one.run("history", "--since", "7d")[2],
               "it says that the history is shorter than the question")
+
+
+def shut_down(host):
+    """As the packaged unit does when the machine shuts down."""
+    host.process.send_signal(signal.SIGPWR)
+    check(until(lambda: "the machine shuts down" in host.log()), f"{host.name} shuts down")
+    host.stop()
+
+
+def test_a_host_that_was_in_use_is_missed_after_a_shutdown_and_its_maintenance():
+    with Overlay() as overlay:
+        one = overlay.add("one")
+        unused, left, planned, late, ended = map(
+            overlay.add, ("unused", "left", "planned", "late", "ended"))
+        auto = overlay.add("auto", "--ephemeral")
+
+        def expect_missed(names, what):
+            def missed():
+                return sorted(detail["host"] for each in one.get("/status")["problems"]
+                              if each["kind"] == "member_dead" for detail in each["details"])
+            check(until(lambda: missed() == names), what, missed())
+
+        for host in (left, planned, late, ended, auto):
+            host.register("web", 8000)
+        for host in (left, planned, ended, auto):
+            host.ok("service", "deregister", "web")
+        planned.ok("service", "drain", "--ends-in", "1h", "--wait", "0s")
+        late.ok("service", "drain", "--ends-in", "1s", "--wait", "0s")
+        ended.restart()
+        all_see(overlay.hosts)
+        left.ok("leave")
+        for host in (unused, left, planned, auto, late, ended):
+            shut_down(host)
+        expect_missed(["ended", "late"], "only those are missed that should be back")
+        says(one, "status", "have not returned", "announced end has passed")
+        one.restart()
+        expect_missed(["ended", "late"], "also after a restart of the daemon that watches")
+        one.ok("retire", "ended")
+        expect_missed(["late"], "a retired host is not missed")
+
+
+def test_a_flapping_instance_is_no_outage_while_it_passes():
+    with Overlay() as overlay:
+        one, two = overlay.add("one"), overlay.add("two")
+        two.register("web", 8000, "--ttl", "1h", "--needs", 1)
+        for status in ("critical", "passing") * 5:
+            two.ok("service", "report", "web", "--status", status)
+        says(one, "status", "web is served only by flapping instances")
+        check(one.get("/status")["alerts"] == [], "it has no critical alert")
+        two.ok("service", "report", "web", "--status", "critical")
+        says(one, "status", "web has no available instance")
 
 
 def test_planned_work_has_no_critical_alert_until_its_end():

@@ -54,6 +54,8 @@ void add_fields(AnswerFields& to, const control::RetiredView& retired) {
     to.add("hosts", retired.hosts);
     to.add("services", retired.services);
     to.add("skipped", retired.skipped, {"A sentence for each that fits, and still runs."});
+    to.add_if(!retired.in_use.empty(), "in_use", retired.in_use,
+              {"The instances of these hosts that callers could still use, as 'db on gamma'."});
 }
 
 void add_fields(AnswerFields& to, const control::ProblemView& problem) {

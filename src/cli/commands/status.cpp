@@ -91,6 +91,14 @@ struct RetireCommand : OverlayCommand {
         if (*is_host != *is_service) body["kind"] = *is_host ? "host" : "service";
         const json::value answer = GV_TRY(remote.send("POST", "/retirements", body));
         if (!*is_json) warn_of_readers(items_at(answer, "services"));
+        if (!*is_json && !items_at(answer, "in_use").empty()) {
+            console.err << fmt::format(
+                "warning: these instances still answer or get requests, and {} from the lists: {}\n"
+                "  they are listed again when their daemon reaches the others; run on their "
+                "host: grapevine status\n",
+                *is_dry_run ? "would be removed" : "are now removed",
+                first_of(items_at(answer, "in_use")));
+        }
         return print(answer, [this](const json::value& done, const Paint&) {
             std::string text;
             for (const char* kind : {"hosts", "services"}) {

@@ -112,11 +112,20 @@ std::string dismiss_command(const Placed& problem) {
                        problem.overlay.empty() ? "" : " -o " + problem.overlay);
 }
 
-/// A command at the end of a long cure gets a line of its own, so that it can be copied.
+/// Each command in a long cure gets a line of its own, so that it can be copied.
 std::string cure_lines(std::string cure, const Paint& paint) {
-    const std::size_t command = cure.rfind(": grapevine ");
-    if (command != std::string::npos && line_count(labelled("cure", cure, paint)) > 1) {
-        cure[command + 1] = '\n';
+    constexpr std::string_view kCommand = ": grapevine ";
+    if (line_count(labelled("cure", cure, paint)) == 1) return labelled("cure", cure, paint);
+    for (std::size_t at = cure.find(kCommand); at != std::string::npos;
+         at = cure.find(kCommand, at)) {
+        cure[++at] = '\n';
+        // A quoted name can have a semicolon.
+        for (bool is_quoted = false; at < cure.size(); ++at) {
+            if (cure[at] == '\'' && (is_quoted || cure[at - 1] != '\\')) is_quoted = !is_quoted;
+            if (is_quoted || cure.compare(at, 2, "; ") != 0) continue;
+            cure.replace(at, 2, "\n");
+            break;
+        }
     }
     return labelled("cure", cure, paint);
 }
@@ -133,8 +142,12 @@ std::string problem_block(const Placed& problem, const Paint& paint) {
     text += labelled("effect", effects, paint);
     text += cure_lines(problem.text("cure"), paint);
     const std::string dismissal = dismiss_command(problem);
-    if (truth_at(*problem.item, "is_dismissable") && !problem.text("cure").contains(dismissal) &&
-        problem.text("kind") != "member_dead") {
+    // That would retire hosts, which the cure does not offer while their instances are in use.
+    const bool is_unwise =
+        (problem.text("kind") == "isolated" || problem.text("kind") == "zone_unreachable") &&
+        !problem.text("cure").contains("grapevine dismiss");
+    if (truth_at(*problem.item, "is_dismissable") && !is_unwise &&
+        !problem.text("cure").contains(dismissal) && problem.text("kind") != "member_dead") {
         text += labelled("dismiss", dismissal, paint);
     }
     return text;

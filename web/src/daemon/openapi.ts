@@ -873,6 +873,7 @@ export interface components {
             hosts: string[];
             services: string[];
             skipped: string[];
+            in_use?: string[];
         };
         HistoryEntry: {
             at_ms: number;
