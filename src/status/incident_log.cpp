@@ -14,6 +14,20 @@ std::string length_text(std::int64_t length_ms) {
     return fmt::format("after {} h", seconds / 3600);
 }
 
+control::HistoryEntry beginning_of_outage(const std::string& service, const Tally& tally,
+                                          std::int64_t seen_ms) {
+    control::HistoryEntry entry{.at_ms = seen_ms,
+                                .event = control::HistoryEvent::down,
+                                .severity = control::Severity::error,
+                                .service = service,
+                                .text = service + " is down"};
+    if (tally.has_outage() || !tally.is_insisted_on()) return entry;
+    // Callers insist only after they have failed for a minute.
+    entry.at_ms = std::min(seen_ms, tally.witnesses.front().testimony.since_ms);
+    entry.reason = witness_text(tally.witnesses.front());
+    return entry;
+}
+
 }  // namespace
 
 IncidentLog::IncidentLog(History& history) : history_(history) {
@@ -39,12 +53,13 @@ std::vector<StoredAlert> IncidentLog::open_outages() const {
 void IncidentLog::follow_outages(std::int64_t now_ms, const Tallies& tallies,
                                  std::vector<control::HistoryEntry>& entries) {
     const auto has_reserve = [](const Tally& tally) {
+        if (tally.is_insisted_on()) return false;
         return tally.proven > 0 ||
                (tally.is_reserve_in_use && tally.lost > 0 && tally.witnesses.empty());
     };
     // One lookup of a service that has ended on purpose is no outage.
     const auto is_down = [](const Tally& tally) {
-        return tally.has_outage() || (tally.serving() == 0 && tally.is_insisted_on());
+        return tally.has_outage() || tally.is_insisted_on();
     };
     for (const auto& [name, tally] : tallies) {
         if (is_down(tally) && !has_reserve(tally)) outages_.try_emplace(name, Outage{now_ms});
@@ -53,17 +68,17 @@ void IncidentLog::follow_outages(std::int64_t now_ms, const Tallies& tallies,
     for (auto each = outages_.begin(); each != outages_.end();) {
         auto& [name, outage] = *each;
         const Tally& tally = tallies.contains(name) ? tallies.at(name) : none;
-        const bool serves = has_reserve(tally) || tally.available > 0;
-        const bool goes_on = !serves && (is_down(tally) || tally.starting > 0);
+        const bool serves = has_reserve(tally) || (tally.serving() > 0 && !tally.is_insisted_on());
+        // The failures of a flapping instance are one outage, so that they cannot fill the history.
+        const bool may_relapse =
+            outage.is_recorded && tally.damped > 0 && tally.available + tally.proven == 0;
+        const bool goes_on = may_relapse || (!serves && (is_down(tally) || tally.starting > 0));
         const bool may_have_served = has_reserve(tally) || (goes_on && tally.lost > 0);
         if (!outage.is_recorded &&
             now_ms >= outage.since_ms + (may_have_served ? kReserveNewsMs : kOutageMinMs)) {
             outage.is_recorded = true;
-            entries.push_back({.at_ms = outage.since_ms,
-                               .event = control::HistoryEvent::down,
-                               .severity = control::Severity::error,
-                               .service = name,
-                               .text = name + " is down"});
+            entries.push_back(beginning_of_outage(name, tally, outage.since_ms));
+            outage.since_ms = entries.back().at_ms;
         }
         if (goes_on) {
             ++each;
