@@ -309,6 +309,7 @@ step_pipeline() {
 step_alerts() {
     use_program
     PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_pages.py
+    PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_firewall.py
     PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_blocked_ports.py
 }
 

@@ -49,6 +49,31 @@ def reboots_of_redundant_hosts_page_nobody(site: Watched) -> None:
     site.expect([], [])
 
 
+def only_the_host_that_does_not_return_from_its_reboot_is_a_warning(site: Watched) -> None:
+    site.start("alpha", "beta", "gamma", "returning", "planned", needs=1)
+    site.hosts["planned"].run("service", "drain", "--ends-in", "1h")
+    for name in ("gamma", "returning", "planned"):
+        site.hosts[name].run("service", "deregister", "web")
+        site.hosts[name].shut_down()
+    site.watch(120)
+    site.hosts["returning"].daemon.start()
+    site.expect([], [])
+    site.wait(lambda: site.firing and site.messages, "the warning", ALL_ALERTS_SECONDS)
+    site.hosts["gamma"].daemon.start()
+    site.wait(lambda: not site.firing and len(site.messages) > 1, "the end")
+    site.expect(["GrapevineMemberDead"], ["WARNING: gamma has not returned", "Over: gamma "])
+
+
+def other_jobs_with_the_same_instance_silence_no_page(site: Watched) -> None:
+    site.scrapes_programs = True
+    site.start("alpha", "beta", needs=1)
+    for host in site.hosts.values():
+        host.stop_program()
+    site.wait(lambda: site.firing and site.messages, "the page", ALL_ALERTS_SECONDS)
+    assert len(site.ask("query?query=up==0")["result"]) == 2, "the other job has not failed"
+    site.expect(["GrapevineServiceDown"], ["ERROR: web "])
+
+
 def a_scale_in_of_ephemeral_hosts_pages_nobody(site: Watched) -> None:
     ephemeral = ("beta", "auto-1", "auto-2")
     site.start("alpha", "gamma", *ephemeral, needs=2, ephemeral=ephemeral)
@@ -173,6 +198,8 @@ def an_outage_is_not_over_while_requests_fail(site: Watched) -> None:
 
 
 SCENARIOS = (a_deploy_pages_nobody, reboots_of_redundant_hosts_page_nobody,
+             only_the_host_that_does_not_return_from_its_reboot_is_a_warning,
+             other_jobs_with_the_same_instance_silence_no_page,
              a_scale_in_of_ephemeral_hosts_pages_nobody, a_dead_rack_is_one_page,
              twenty_services_are_one_notification_and_a_later_outage_is_another,
              a_pair_of_redis_pages_only_without_a_primary,

@@ -112,6 +112,13 @@ class Host:
         self.daemon.process.send_signal(signal.SIGSTOP)
         self.stop_program()
 
+    def shut_down(self) -> None:
+        """As the packaged unit does when the machine shuts down."""
+        self.stop_program()
+        self.daemon.process.send_signal(signal.SIGPWR)
+        assert until(lambda: "the machine shuts down" in self.daemon.log())
+        self.daemon.stop()
+
     def regain_power(self) -> None:
         self.start_program()
         self.daemon.process.send_signal(signal.SIGCONT)
@@ -127,6 +134,7 @@ class Watched(contextlib.ExitStack):
         self.notifications = self.webhook.notifications
         self.hosts: dict[str, Host] = {}
         self.prometheus = ""
+        self.scrapes_programs = False
         self.firing: list[dict[str, str]] = []
         self.pages: list[dict[str, str]] = []  # An alert that fires again is here twice.
 
@@ -175,6 +183,12 @@ class Watched(contextlib.ExitStack):
 
     def start_prometheus(self) -> None:
         text, = re.findall(r"^```text\n(rule_files:.*?)^```", GUIDE, re.M | re.S)
+        if self.scrapes_programs:
+            text = text.replace("job_name: grapevine", "job_name: mesh")
+            text += "  - job_name: web\n    scrape_interval: 15s\n    static_configs:\n"
+            for name in WATCHERS:
+                target = f"{self.hosts[name].address}:{self.hosts[name].program.server_port}"
+                text += f"      - {{targets: ['{target}'], labels: {{instance: '{name}:9470'}}}}\n"
         text += ("alerting: {alertmanagers: [{static_configs: "
                  f"[{{targets: ['{self.start_alertmanager()}']}}]}}]}}\n")
         text = text.replace("/usr/share/grapevine", str(CHECKOUT / "packaging"))
