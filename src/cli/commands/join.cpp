@@ -55,6 +55,35 @@ bool has_other_family(const json::value& overlay, const json::array& seeds) {
            std::ranges::none_of(items_at(overlay, "advertise"), is_v4);
 }
 
+/// Replaces the marks with which a mail quotes lines by blanks, so that positions stay the same.
+std::string without_mail_quotes(std::string text) {
+    bool is_in_margin = true;
+    for (char& letter : text) {
+        if (is_in_margin && letter == '>') letter = ' ';
+        is_in_margin = letter == '\n' || (is_in_margin && (letter == ' ' || letter == '\t'));
+    }
+    return text;
+}
+
+/// Where the invitation in `text` ends. A wrapped invitation has several words, and only its length
+/// and checksum show which of them is the last.
+std::size_t end_of_invitation(std::string_view text) {
+    for (std::size_t end = 0; end < text.size();) {
+        end = std::min(text.size(), text.find_first_of(kBlanksAndLineEnds, end + 1));
+        if (daemon::parse_invitation(text.substr(0, end))) return end;
+    }
+    // The daemon says what is wrong with it, and must not count the flag as a part of it.
+    const std::size_t flag = std::min(text.size(), text.rfind(" --dns"));
+    return daemon::looks_like_invitation(text.substr(0, flag)) ? flag : text.size();
+}
+
+/// A command has created this overlay here, and the daemon knows of no other host in it.
+bool is_unshared(const json::value& overlay) {
+    return text_at(overlay, "origin") == "api" && items_at(overlay, "seeds").empty() &&
+           number_at(overlay, "members_alive") == 1 && number_at(overlay, "members_suspect") == 0 &&
+           number_at(overlay, "members_dead") == 0 && number_at(overlay, "members_left") == 0;
+}
+
 struct Join : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -75,8 +104,7 @@ struct Join : OverlayCommand {
 
 private:
     Attempt<void> join() {
-        if (*targets == Texts{"-"})
-            return accept(GV_TRY(read_text("-", daemon::kInvitationBytesMax, console)));
+        if (*targets == Texts{"-"}) return accept_pasted();
         const auto is_token = [](const std::string& text) {
             // An invitation of another version, or a token of the API; not a host such as gvm.
             const bool has_prefix =
@@ -97,6 +125,37 @@ private:
         return print(answer);
     }
 
+    Attempt<void> accept_pasted() {
+        const std::string text =
+            without_mail_quotes(GV_TRY(read_text("-", daemon::kInvitationBytesMax, console)));
+        const std::size_t end = end_of_invitation(text);
+        const std::string_view rest = trim(std::string_view(text).substr(end), kBlanksAndLineEnds);
+        if (daemon::looks_like_invitation(rest)) {
+            return fail(ExitCode::usage, "there is more than one invitation",
+                        "paste only the one that you mean");
+        }
+        GV_TRY_VOID(accept(text.substr(0, end)));
+        // Only the command line may change the resolver of this host.
+        if (rest.starts_with("--dns") && !*has_dns) {
+            console.err << "warning: --dns on standard input has no effect; to find services by "
+                           "name, run: grapevine dns enable\n";
+        }
+        return {};
+    }
+
+    /// A removal deletes the host's identity, so a host that has other members is not offered it.
+    void offer_removal(const std::string& token, Failure& conflict) {
+        const auto invitation = daemon::parse_invitation(token);
+        if (!invitation) return;
+        const auto own = remote.get("/v1/overlays/" + percent_encoded(invitation->overlay));
+        if (!own || !is_unshared(*own)) return;
+        conflict.cure = fmt::format(
+            "if you ran 'init' or 'overlay create' on this host by mistake, run 'grapevine overlay "
+            "remove {}', which deletes that overlay's data and registrations, and join again; "
+            "otherwise {}",
+            invitation->overlay, conflict.cure);
+    }
+
     /// Of a host that has been given an invitation before, whose seeds may be gone by now.
     bool is_member_with_company(const std::string& token) {
         const auto invitation = daemon::parse_invitation(token);
@@ -113,6 +172,8 @@ private:
         if (constexpr std::string_view kField = "token: ";
             !sent && sent.error().message.starts_with(kField))
             sent.error().message.erase(0, kField.size());
+        if (!sent && sent.error().problem.ends_with(":conflict"))
+            offer_removal(token, sent.error());
         const json::value joined = GV_TRY(std::move(sent));
         // Before the wait, because the overlay stays if no seed answers.
         console.err << shared_files_note(joined);
@@ -200,6 +261,7 @@ void add_join(Commands& commands) {
   grapevine join gv2.ABCD... --dns                 from `grapevine init` or `grapevine invite`
   grapevine join web-1:9471 web-2:9471 --overlay demo
   ssh web-1 grapevine invite | grapevine join -    keeps it out of the shell's history
+  grapevine join - --dns < mail.txt                the invitation may be wrapped and quoted
 
 If no seed answers, the command fails and says why. The daemon continues to try them.)");
     commands.add<Leave>("leave", "Leave an overlay, and keep its definition.", R"(Examples:
