@@ -45,6 +45,7 @@ private:
         if (std::ranges::count(invitation.operators, key.public_key) == 0)
             return fail(ExitCode::failed, "this key is not an operator of the overlay",
                         "give the key of one with --operator-key FILE");
+        GV_TRY_VOID(prefer_new_key(invitation.keys));
         admission::Ticket terms = GV_TRY(terms_in(view));
         Texts named;
         for (const std::string& sponsor :
@@ -97,6 +98,18 @@ private:
                             {"id", id},
                             {"terms", words},
                             {"expires_at_ms", secret.ticket.expires_ms}};
+    }
+
+    /// A new host seals with the first key. Early in a rotation that is still the old one, with
+    /// which the invitation would stay open after the rotation, and admit nobody.
+    Attempt<void> prefer_new_key(std::vector<daemon::KeyText>& keys) {
+        const auto next_id = static_cast<std::uint8_t>(keys.front().id + 1);
+        const auto next = std::ranges::find(keys, next_id, &daemon::KeyText::id);
+        if (next == keys.end()) return {};
+        const json::value rotation = GV_TRY(remote_.get("/keys"));
+        if (number_at(rotation, "epoch") > 0 && !truth_at(rotation, "is_complete"))
+            std::iter_swap(keys.begin(), next);
+        return {};
     }
 
     /// A repeatable ticket follows from the operator's secret and its terms, so no file holds it.

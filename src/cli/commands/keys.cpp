@@ -1,10 +1,10 @@
 #include <algorithm>
-#include <filesystem>
 #include <thread>
 
+#include "admission/documents.hpp"
 #include "base/text.hpp"
 #include "cli/daemon_command.hpp"
-#include "cli/deciding.hpp"
+#include "cli/ruling.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/os_random.hpp"
@@ -132,20 +132,57 @@ struct KeysRotate : OverlayCommand {
         }
         if (!without->empty()) wanted["without"] = json::array(without->begin(), without->end());
         std::string file = *operator_file;
-        if (file.empty()) {
-            file = usual_operator_file(GV_TRY(remote.overlay()), console);
-            std::error_code ignored;
-            if (!std::filesystem::exists(file, ignored)) file.clear();
-        }
+        if (file.empty()) file = existing_operator_file(GV_TRY(remote.overlay()), console);
+        Texts outdated;
+        if (!file.empty()) outdated = GV_TRY(invitations_without_new_key());
         constexpr std::string_view kPath = "/keys/rotate";
         json::value answer = file.empty() ? GV_TRY(remote.send("POST", kPath, wanted))
                                           : GV_TRY(decide(remote, "POST", kPath, wanted, file,
                                                           daemon::Decision::Kind::rotation));
+        if (!outdated.empty()) GV_TRY_VOID(withdraw(outdated, file));
         if (*is_waiting) answer = GV_TRY(wait_for_end());
         return print(answer, keys_page);
     }
 
 private:
+    /// The ids of the open invitations. None if the command continues a rotation, because an
+    /// invitation that was made during that rotation has its key.
+    Attempt<Texts> invitations_without_new_key() {
+        Texts ids;
+        const json::value keys = GV_TRY(remote.get("/keys"));
+        if (number_at(keys, "epoch") > 0 && text_at(keys, "stage") != "remove") return ids;
+        auto asked = remote.get("/admission");
+        // Daemons before 0.4.0 have no admission.
+        if (!asked && asked.error().code == ExitCode::not_found) return ids;
+        const json::value view = GV_TRY(std::move(asked));
+        for (const json::value& each : items_at(view, "invitations")) {
+            if (truth_at(each, "is_open")) ids.push_back(text_at(each, "id"));
+        }
+        return ids;
+    }
+
+    Attempt<void> withdraw(const Texts& ids, const std::string& file) {
+        const daemon::OperatorKey signer = GV_TRY(read_operator_file(file));
+        Texts shown;
+        for (const std::string& id : ids) {
+            const auto ruled =
+                rule(remote, signer, {control::AdmissionOrder::Action::withdraw, {id}}, console);
+            if (!ruled) {
+                return fail(ruled.error().code,
+                            "the rotation has begun, but invitations with the old key are still "
+                            "listed as open: " +
+                                ruled.error().message,
+                            "repair that, and run: grapevine admission withdraw ID");
+            }
+            shown.push_back(safe_text(id.substr(0, admission::kShortInvitationIdBytes)));
+        }
+        console.err << fmt::format(
+            "these invitations lack the new key, and are withdrawn: {}; for a new one: grapevine "
+            "invite\n",
+            control::some_of(shown));
+        return {};
+    }
+
     Attempt<json::value> wait_for_end() {
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + *timeout;
@@ -187,7 +224,8 @@ does not wait for members that have left, and names them.)",
   grapevine keys rotate --without old-box      do not wait for a member that will not return
   grapevine keys rotate --operator-key ops.key
 
-This daemon drives the rotation. If it is lost, run the command on another one, which continues.)");
+This daemon drives the rotation. If it is lost, run the command on another one, which continues.
+With admission, the command withdraws the open invitations, because they lack the new key.)");
 }
 
 }  // namespace grapevine::cli
