@@ -1,5 +1,6 @@
 #include "cli/deciding.hpp"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <filesystem>
 
@@ -61,6 +62,21 @@ std::string existing_operator_file(const std::string& overlay, const Console& co
     const std::string usual = usual_operator_file(overlay, console);
     std::error_code ignored;
     return fs::exists(usual, ignored) ? usual : "";
+}
+
+void warn_of_operator_key(const json::value& overlay, const Console& console) {
+    const std::string name = text_at(overlay, "name");
+    const std::string file = existing_operator_file(name, console);
+    if (file.empty()) return;
+    // A mistaken `init` leaves a key that decides nothing. A file that we cannot read may matter.
+    const auto key = read_operator_file(file);
+    if (key &&
+        std::ranges::count(items_at(overlay, "operators"), json::value(key->public_key)) == 0)
+        return;
+    console.err << fmt::format(
+        "warning: {} may be the only copy of the operator's key of {}, which you need to invite "
+        "and evict hosts; copy it to another computer before this disk is wiped\n",
+        safe_text(file), safe_text(name));
 }
 
 }  // namespace grapevine::cli

@@ -34,4 +34,8 @@ std::string usual_operator_file(const std::string& overlay, const Console& conso
 /// The same, but empty if there is no such file.
 std::string existing_operator_file(const std::string& overlay, const Console& console);
 
+/// For a host that goes for good: prints a warning if the usual file has the key of an operator of
+/// `overlay`, which is an answer of the API.
+void warn_of_operator_key(const json::value& overlay, const Console& console);
+
 }  // namespace grapevine::cli

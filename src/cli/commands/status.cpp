@@ -4,6 +4,7 @@
 
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/deciding.hpp"
 #include "cli/status/history_view.hpp"
 #include "cli/status/report.hpp"
 #include "cli/status/report_view.hpp"
@@ -126,6 +127,7 @@ private:
         for (const json::value& overlay : overlays) {
             if (text_at(overlay, "protocol") == "gossiperl") continue;
             left.emplace_back(text_at(overlay, "name"));
+            warn_of_operator_key(overlay, console);
             Connection named = connection;
             named.overlay = text_at(overlay, "name");
             if (!GV_TRY(is_listed(named, overlay))) continue;
