@@ -11,6 +11,7 @@
 #include "daemon/host/invitation_fit.hpp"
 #include "daemon/host/service_conditions.hpp"
 #include "daemon/settings/invitation.hpp"
+#include "daemon/settings/overlay_change.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/protocol_settings.hpp"
 #include "runtime/clock.hpp"
@@ -25,6 +26,25 @@ constexpr std::size_t kInvitationPeersMax = 3;
 /// All overlays of a host are pumps, which also give access to data that users must not see.
 const OverlayPump& pump_of(const control::Overlay& overlay) {
     return static_cast<const OverlayPump&>(overlay);
+}
+
+/// Flags beside `agent --join` make its overlay a table of the configuration. This stores that
+/// overlay too, so that a start without the invitation has its keys.
+Outcome<void> store_invited_table(const Invitation& invitation, HostedOverlay& entry,
+                                  Definitions& definitions) {
+    control::OverlaySpec spec = to_spec(invitation);
+    if (!entry.layers.table || entry.layers.table->keys != spec.keys) return {};
+    std::optional<control::OverlaySpec>& stored = entry.layers.stored;
+    if (stored) spec = control::merged(*stored, spec);
+    // The members know the host by these.
+    spec.bind = entry.spec.bind;
+    spec.member_name = entry.spec.member_name;
+    spec.operators = entry.spec.operators;
+    spec = completed(std::move(spec), entry.layers.host_name);
+    if (stored && !overlay_change(*stored, spec).is_any) return {};
+    GV_TRY_VOID(definitions.save(spec));
+    stored = std::move(spec);
+    return {};
 }
 
 control::Condition bridge_missing(const std::string& native, const std::string& old) {
@@ -398,9 +418,16 @@ void Host::add_seeds(const std::string& name, const std::vector<std::string>& se
 void Host::join(const std::string& token, Shown reply) {
     const auto invitation = parse_invitation(token);
     if (!invitation) return reply(std::unexpected(invitation.error()));
-    const HostedOverlay* const entry = overlays_.get(invitation->overlay);
+    HostedOverlay* const entry = overlays_.get(invitation->overlay);
     if (entry == nullptr) {
         return create(to_spec(*invitation), OverlayOrigin::api, std::move(reply));
+    }
+    if (config_.join_token == token) {
+        // The overlay runs without it, so a full disk must not end the daemon.
+        if (const auto stored = store_invited_table(*invitation, *entry, definitions_); !stored) {
+            runtime::log::error("store", "overlay '{}' needs --join at the next start too: {}",
+                                invitation->overlay, describe(stored.error()));
+        }
     }
     // The invitation of `agent --join` comes again at each start, whether the overlay runs or not.
     const auto own_keys = entry->spec.keys.value_or(std::vector<std::string>{});

@@ -58,6 +58,8 @@ void log_layers(const std::string& name, const OverlayLayers& layers) {
     if (const auto checked = layers.check(); !checked)
         runtime::log::error("config", "overlay '{}': {}", name, describe(checked.error()));
     if (!layers.stored || layers.uses_stored()) return;
+    // With the same keys it is one overlay, as after `agent --join` with flags.
+    if (layers.table && layers.table->keys == layers.stored->keys) return;
     runtime::log::warn("config",
                        "overlay '{}' is defined in the configuration file and over the API; the "
                        "file wins, because it has keys",

@@ -45,7 +45,7 @@ Outcome<void> check_keeps_key(StoreGate& store, const control::OverlaySpec& spec
     return refuse(Refusal::Code::conflict,
                   "the configuration has no keys for it, and with a new key this host would lose "
                   "the other members",
-                  "put the keys back, or run 'grapevine join' with an invitation; to begin a new "
+                  "put the keys back, or start the daemon with --join INVITATION; to begin a new "
                   "overlay, give it a key of 'grapevine keys generate'",
                   "keys");
 }
