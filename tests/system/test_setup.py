@@ -2,8 +2,10 @@
 
 import json
 import re
+import signal
 import socket
 import subprocess
+import textwrap
 import unittest
 from pathlib import Path
 
@@ -120,6 +122,91 @@ class Init(Hosts):
         self.ok(gamma, "rejoin")
         self.restart(gamma)
         self.all_see([alpha, beta, gamma])
+
+
+class Advice(Hosts):
+    def test_retire_names_the_key_of_the_operator(self) -> None:
+        alpha, = self.group(size=1)
+        for flags in (["--dry-run"], []):
+            code, _, err = alpha.run("retire", "--self", *flags, HOME=str(alpha.folder))
+            self.assertEqual(code, OK, err)
+            self.assertIn("operators/prod.key may be the only copy", err)
+
+    def test_join_names_the_way_out_of_a_mistaken_overlay(self) -> None:
+        alpha, = self.group(size=1)
+        for mistake in (["init"], ["overlay", "create"]):
+            host = self.bare(mistake[0])
+            home = str(host.folder)
+            self.ok(host, *mistake, "prod", *PATIENT, HOME=home)
+            foreign = self.ok(host, "invite", HOME=home)
+            code, _, err = host.run(*self.line[1:])
+            self.assertEqual(code, FAILED, err)
+            self.ok(host, *re.findall(r"run 'grapevine (.*?)'", err)[0].split())
+            self.ok(host, *self.line[1:], "--timeout", "60s")
+            self.assertNotIn("prod.key", host.run("retire", "--self", "--dry-run", HOME=home)[2])
+        for member in (alpha, host):
+            code, _, err = member.run("join", foreign)
+            self.assertEqual((code, "remove" in err), (FAILED, False), err)
+
+    def test_join_reads_the_line_of_init_from_a_mail(self) -> None:
+        alpha, = self.group(size=1)
+        beta = self.bare("beta")
+        line = " ".join([*self.line, "--dns"])
+
+        def mail(text: str, margin: str, width: int) -> str:
+            quoted = [margin + part for part in textwrap.wrap(text, width)]
+            return "\r\n".join(["Ann <ann@example.com> wrote:", *quoted, "", "Thanks, Bob", ""])
+
+        for text, reason in ((f"{line[:-9]} --dns", "cut short"), ("hello", "invitation"),
+                             (f"{line} {line}", "more than one invitation")):
+            code, _, err = beta.run("join", "-", stdin=mail(text, "> ", 72))
+            self.assertTrue(code != OK and reason in err, err)
+        self.assertEqual(beta.ask("GET", "/v1/overlays").json["overlays"], [])
+        for text in (mail(line, "> ", 72), mail(line, " > >>", 30), mail(line, "", 76), line):
+            code, _, err = beta.run("join", "-", "--timeout", "60s", stdin=text)
+            self.assertEqual((code, "grapevine dns enable" in err), (OK, True), err)
+        self.all_see([alpha, beta])
+
+    def test_a_rotation_withdraws_the_invitations_that_lack_its_key(self) -> None:
+        alpha, beta = self.group(size=2)
+
+        def open_ids(daemon: Agent) -> list[str]:
+            listed = daemon.ask_overlay("GET", "/admission").json["invitations"]
+            return [each["id"] for each in listed if each["is_open"]]
+
+        self.operate("invite")
+        refused = alpha.run("keys", "rotate", "--without", "nobody", HOME=str(alpha.folder))
+        self.assertEqual((refused[0] == OK, len(open_ids(alpha))), (False, 2))
+        beta.stop(signal.SIGKILL)  # The rotation waits for it.
+        self.operate("keys", "rotate")
+        self.assertEqual(open_ids(alpha), [])
+        later = json.loads(self.operate("invite", "--uses", "2", "--json"))
+        early = self.bare("early")
+        self.ok(early, "join", later["token"], "--timeout", "60s")
+        self.operate("keys", "rotate")
+        beta.start()
+        self.becomes(lambda: alpha.ask_overlay("GET", "/keys").json["is_complete"], True)
+        self.becomes(lambda: open_ids(beta), [later["id"]])
+        gamma = self.bare("gamma")
+        self.ok(gamma, "join", later["token"], "--timeout", "60s")
+        self.all_see([alpha, beta, early, gamma])
+        for daemon in (early, gamma):
+            self.becomes(lambda each=daemon: each.view()["key_ids"], [2])
+
+    def test_a_daemon_that_joined_with_flags_restarts_without_the_invitation(self) -> None:
+        alpha, = self.group(size=1)
+        beta = self.bare("beta")
+        plain, bind = list(beta.arguments), ["--bind", "127.0.0.1:0"]
+        invited = ["--join", self.line[2], *bind]
+        ids = set()
+        for flags in (invited, ["--overlay", "prod", *bind], [], invited):
+            beta.arguments = plain + flags
+            self.restart(beta)
+            self.all_see([alpha, beta])
+            self.assertRegex(beta.view()["bind"], r"^127\.0\.0\.1:")
+            ids.add(beta.view()["id"])
+        self.assertEqual(len(ids), 1)
+        self.assertNotIn("the file wins", beta.log())
 
 
 class Definition(Hosts):
