@@ -54,6 +54,9 @@ def run(*arguments, stdin="", timeout=60, prefix=(), **more):
 
     `prefix` is a command that runs another, such as nsenter.
     """
+    if not prefix:
+        # `service show` looks up a name, which must not reach the name server of this machine.
+        more.setdefault("RES_OPTIONS", "attempts:0")
     done = subprocess.run([*prefix, BINARY, *map(str, arguments)], input=stdin, text=True,
                           capture_output=True, timeout=timeout, env=environment(**more),
                           check=False)
