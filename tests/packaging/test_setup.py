@@ -1,7 +1,8 @@
 """The README's short way on three booted hosts with different resolvers: `./dev test setup`.
 
 alpha has systemd-resolved, and beta has unbound. gamma has no resolver, and gets dnsmasq by
-following the advice of the command. The tests share these hosts.
+following the advice of the command. The tests share these hosts. Those of the page about the first
+host share a second set, because they destroy alpha.
 """
 
 import contextlib
@@ -15,6 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import roots
+from daemons import until
 from harness import BINARY, check, main, tell
 from hosts import Network
 from machines import Machine, booted, copy_libraries, copy_of
@@ -47,6 +49,7 @@ OUR_FILES = r"grapevine\.conf|grapevine-dns|grapevine-names"
 DROP_IN = "/etc/systemd/resolved.conf.d/grapevine.conf"
 INSTALL = "dpkg --force-unsafe-io --install ~/grapevine_*.deb"
 LOOKUPS = "tests/packaging/lookups.py"
+FIRST_HOST = "docs/guide/first-host.md"
 RELEASE_0_5_0 = "144d9d72"
 RESOURCES = contextlib.ExitStack()
 
@@ -66,7 +69,7 @@ class Site:
         self.join = ""  # The line that `init` has printed.
         self.typed = 0
         self._network = RESOURCES.enter_context(Network())
-        self._network.host("router")
+        self.places = {"router": self._network.host("router")}
         server = RESOURCES.enter_context(subprocess.Popen(
             ["nsenter", f"--net={self._namespace('router')}", "dnsmasq", "--keep-in-foreground",
              "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--local=/#/",
@@ -74,20 +77,27 @@ class Site:
         RESOURCES.callback(server.terminate)
         work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
         self.deb = package_of_the_program(Path(work))
-        template = roots.bootable(roots.own_suite(), installable=INSTALLABLE)
         for name, preparation in PREPARATIONS.items():
-            root = RESOURCES.enter_context(copy_of(template, CHECKOUT / LOOKUPS))
-            shutil.copy(self.deb, root / "root")
-            copy_libraries(BINARY, root)
-            (root / "etc/hostname").write_text(f"{name}\n")
-            (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
-            self._boot(name, root)
-            self.machines[name].run("apt-get install -y curl gunicorn bind9-dnsutils")
-            self.machines[name].run(preparation)
-            self.machines[name].shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
+            self.add(name, f"apt-get install -y curl gunicorn bind9-dnsutils\n{preparation}")
+
+    def add(self, name: str, preparation: str) -> Machine:
+        """A fresh machine at a new address, also if there was one of that name before."""
+        template = roots.bootable(roots.own_suite(),
+                                  installable=(*INSTALLABLE, "jq", "openssh-server"))
+        root = RESOURCES.enter_context(copy_of(template, CHECKOUT / LOOKUPS))
+        shutil.copy(self.deb, root / "root")
+        copy_libraries(BINARY, root)
+        (root / "etc/hostname").write_text(f"{name}\n")
+        (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
+        (root / "etc/dpkg/dpkg.cfg.d/no-sync").write_text("force-unsafe-io\n")
+        self.places[name] = self._network.host(f"{name}{len(self._network.hosts)}")
+        self._boot(name, root)
+        self.machines[name].run(preparation)
+        self.machines[name].shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
+        return self.machines[name]
 
     def _namespace(self, name: str) -> Path:
-        return Path(f"/proc/{self._network.host(name).first_process}/ns/net")
+        return Path(f"/proc/{self.places[name].first_process}/ns/net")
 
     def _boot(self, name: str, root: Path) -> None:
         self.machines[name] = RESOURCES.enter_context(booted(root, self._namespace(name)))
@@ -358,13 +368,127 @@ def test_nginx_with_the_name_of_a_service_runs_after_each_boot() -> None:
 
 
 def test_a_purge_undoes_the_setup() -> None:
-    """It must be the last test."""
+    """It must be the last test of these hosts."""
     for name, machine in site().machines.items():
         machine.run("dpkg --remove grapevine; dpkg --purge grapevine")
         left = machine.run("find /etc -iname '*grapevine*'; ls /sys/class/net")
         check(not re.search(OUR_FILES, left), f"nothing is left on {name}", left)
         machine.shows("our domain goes to the usual server", f"dig {WEB} | grep -c NXDOMAIN", "1")
         machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
+
+
+class Operator:
+    """Follows the page about the first host, from a laptop. Only alpha posts alerts, to gamma."""
+
+    def __init__(self) -> None:
+        self.site = Site()
+        self.site.follow_readme()
+        self.machines = self.site.machines
+        self._exports = ""
+        self.laptop = self.site.add("laptop", f"""{PREPARATIONS['gamma']}
+            apt-get install -y openssh-client; dpkg --extract ~/grapevine_*.deb /opt
+            ln -s /opt/usr/bin/grapevine /usr/local/bin
+            mkdir -p ~/.ssh; ssh-keygen -t ed25519 -N '' -f ~/.ssh/id_ed25519""")
+        del self.machines["laptop"]
+        for name in self.machines:
+            self._allow_ssh(name)
+        self.machines["gamma"].run("""cd /srv; touch posts; cat > hook.py <<END
+def app(request, reply):
+    with open("posts", "ab") as posts: posts.write(request["wsgi.input"].read())
+    reply("200 OK", []); return []
+END
+            systemd-run gunicorn --chdir /srv --bind :8090 hook:app""")
+        self.machines["alpha"].run(f"""apt-get install -y jq; cd /etc/grapevine/render.d
+            cp /usr/share/doc/grapevine/examples/alerts/* .
+            echo 'url = "http://{self.site.places['gamma'].address}:8090/"' > webhook.curlrc
+            systemctl enable --now grapevine-render; grapevine state put kept yes""")
+        self.follow("Move the operator's key")
+
+    def _allow_ssh(self, name: str) -> None:
+        self.machines[name].run(f"""apt-get install -y --no-install-recommends openssh-server
+            mkdir -p ~/.ssh; systemctl start ssh
+            echo '{self.laptop.run('cat ~/.ssh/id_ed25519.pub')}' > ~/.ssh/authorized_keys""")
+        (self.laptop.root / "root/.ssh/config").write_text(
+            "StrictHostKeyChecking accept-new\n" + "".join(
+                f"Host {host}\nHostName {place.address}\n"
+                for host, place in self.site.places.items()))
+
+    def follow(self, section: str) -> None:
+        examples = [each for each in read_examples(FIRST_HOST, (CHECKOUT / FIRST_HOST).read_text())
+                    if each.section == section]
+        check(bool(examples), f"the page has commands for: {section}")
+        for line in "\n".join(each.text for each in examples).splitlines():
+            command, where = line.replace("apt install", "apt install -y").split("# on ")
+            if "grapevine_*.deb" in command:
+                self._rebuild_alpha()
+            machine = self.laptop if where == "the laptop" else self.machines[where.split()[-1]]
+            if command.startswith("export"):
+                self._exports += f"{command}\n"
+            if command.startswith("ssh -f"):
+                command += "&> tunnel.log"  # It would keep our pipe open.
+            if command.startswith("grapevine status"):
+                machine.shows("status has no problem but the one that the page names",
+                              f"""{command.strip()} --json | jq -c \\
+                              '[.overlays[].problems[] | select(.condition != "state_restored")]'
+                              """, "[]")
+                continue
+            exports = self._exports if machine is self.laptop else ""
+            machine.run(f"cd; set -o pipefail; {exports}{command}")
+
+    def lose_alpha(self) -> None:
+        self.machines.pop("alpha").kill()
+
+    def _rebuild_alpha(self) -> None:
+        if "alpha" in self.machines:
+            self.lose_alpha()
+        self.site.add("alpha", PREPARATIONS["alpha"])
+        self._allow_ssh("alpha")
+
+    def finish(self) -> None:
+        self.follow("Finish the new host")
+        check_all_works(self.site)
+        self.machines["alpha"].shows("it has the shared data", "grapevine state get kept", "yes")
+
+    def check_alpha_pages(self) -> None:
+        posts = self.machines["gamma"].root / "srv/posts"
+        posts.write_text("")
+        for action, post in (("stop", "web has no available instance"), ("start", "Over: web")):
+            self.machines["beta"].run(f"systemctl {action} web")
+            check(until(lambda: post in posts.read_text(), 300), f"alpha posts '{post}'",
+                  posts.read_text())
+
+
+@functools.cache
+def operator() -> Operator:
+    return Operator()
+
+
+def test_the_first_host_is_replaced() -> None:
+    operator().follow("Back it up")
+    operator().follow("Replace it while it runs")
+    operator().finish()
+    operator().machines["alpha"].run("grep 8090 /etc/grapevine/render.d/webhook.curlrc")
+
+
+def test_a_restored_first_host_has_its_identity_its_names_and_its_pager() -> None:
+    own_id = "grapevine overlay show prod --json | jq -er .id"
+    before = operator().machines["alpha"].run(own_id)
+    operator().follow("Back it up")
+    operator().lose_alpha()
+    operator().follow("Restore it from a backup")
+    operator().finish()
+    operator().site.reboot("alpha")
+    check_all_works(operator().site)
+    operator().machines["alpha"].shows("it is the same member", own_id, before)
+    operator().check_alpha_pages()
+
+
+def test_the_first_host_is_lost_with_the_only_key() -> None:
+    operator().lose_alpha()
+    operator().laptop.run("rm -rf ~/.config/grapevine ~/alpha.tar.gz")
+    operator().follow("If the operator's key is lost too")
+    operator().follow("Replace it without a backup")
+    operator().finish()
 
 
 if __name__ == "__main__":

@@ -148,6 +148,7 @@ ELSEWHERE_FROM = {
     "docs/guide/gossiperl.md": "## Before you begin",
     # They need systemd: tests/packaging/test_setup.py and test_deploys.py.
     "README.md": "## On real hosts",
+    "docs/guide/first-host.md": "## Move the operator's key",
     "docs/tutorial/first-service.md": "## 1. Install the package",
 }
 
