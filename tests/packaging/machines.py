@@ -19,12 +19,12 @@ class Machine:
         self.root = root
         self._init = init
 
-    def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
+    def attempt(self, script: str, seconds: int = 180) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             ["nsenter", "--all", "--root", "--wd", f"--target={self._init}", "bash", "-ec", script],
             env={"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"},
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            timeout=180, check=False)
+            timeout=seconds, check=False)
 
     def run(self, script: str) -> str:
         done = self.attempt(script)

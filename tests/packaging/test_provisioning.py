@@ -1,6 +1,7 @@
 """The Ansible role on two hosts with systemd, and the Chef cookbook: `./dev test provisioning`.
 
-Each host runs Ansible for itself. Debian has no package of Chef, so its recipe is not run.
+Each host runs Ansible for itself. Debian has no package of Chef, so Ruby runs the parts of the
+cookbook that need none.
 """
 
 import contextlib
@@ -30,6 +31,12 @@ SECRETS = [KEY[2:22], OTHER_KEY[2:22], PASSWORD]
 RESOURCES = contextlib.ExitStack()
 
 
+def blank_root() -> Path:
+    """Also for test_pipeline_hosts.py, so that Debian is bootstrapped once for both."""
+    return roots.bootable(roots.own_suite(), "ansible-core", "python3-apt", "openssh-server",
+                          "default-jre-headless", "ruby", "curl")
+
+
 def play(machine: Machine, *flags: str, **variables: object) -> tuple[int | None, str]:
     """The number of changes, or None after a failure; and the most detailed output."""
     (machine.root / "srv/ansible/test.json").write_text(
@@ -38,7 +45,8 @@ def play(machine: Machine, *flags: str, **variables: object) -> tuple[int | None
     machine.run("systemctl reset-failed")
     done = machine.attempt(f"""cd /srv/ansible; export LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1
         ansible-playbook -i inventory.yml site.yml -e @secrets.yml --vault-password-file password \
-            -e @test.json -c local --limit $HOSTNAME.example --diff -vvv {shlex.join(flags)}""")
+            -e @test.json -c local --limit $HOSTNAME.example --diff -vvv {shlex.join(flags)}""",
+                           seconds=600)
     logs = done.stdout + machine.run("journalctl --all --output export | tr -cd '[:print:]'")
     check(not any(secret in logs for secret in SECRETS), "no secret is in output or journal")
     changes = None if done.returncode else int(re.findall(r"changed=(\d+)", done.stdout)[-1])
@@ -60,7 +68,7 @@ def site() -> tuple[Machine, Machine]:
     """The hosts of the example's inventory, after their first run."""
     work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
     deb = package_of_the_program(Path(work))
-    template = roots.bootable(roots.own_suite(), "ansible-core", "python3-apt")
+    template = blank_root()
     network = RESOURCES.enter_context(Network())
     hosts = [network.host(name) for name in ("alpha", "beta")]
     machines = []
@@ -116,6 +124,35 @@ def test_services_change_without_a_restart() -> None:
     check(beta.run(PID) == pid, "the daemon was not restarted")
 
 
+def test_templates_and_handlers_are_installed_changed_and_removed() -> None:
+    alpha, beta = site()
+    source = beta.root / "srv/ansible/peers.toml"
+    template = ("[template.peers]\ntarget = '/etc/opt/peers'\nformat = 'words'\n"
+                "read.peers = { members = true, hosts = ['rack=7'] }\n"
+                f"text = '{PASSWORD} " + "{{#peers}}{{FIELD}}{{/peers}}'\n")
+    (beta.root / "srv/kernel.toml").write_text(
+        "[handler.kernel]\nquery = 'kernel'\ncommand = ['uname']\n")
+    render = {"peers": "{{ lookup('file', 'peers.toml') }}", "kernel": "/srv/kernel.toml"}
+    wanted: dict[str, object] = {"render": render, "render_folders": ["/etc/opt"],
+                                 "labels": {"rack": 7}}
+    source.write_text(template.replace("FIELD", "name"))
+    check_changes("a template and a handler are installed", beta, **wanted)
+    beta.shows("the template finds the label", "cat /etc/opt/peers", f"{PASSWORD} beta")
+    alpha.shows("the handler answers", "grapevine query kernel | grep -o Linux", "Linux")
+    pid = beta.run(f"{PID}-render")
+
+    source.write_text(template.replace("FIELD", "adress"))
+    for claim in ("a bad template fails the run", "and the next run"):
+        check_fails(claim, "'adress' is not known", beta, **wanted)
+    source.write_text(template.replace("FIELD", "address"))
+    check_changes("the template is corrected", beta, **wanted)
+    beta.shows("its file follows", "cat /etc/opt/peers", f"{PASSWORD} 192.0.2.2")
+    check_changes("both are removed", beta, render=dict.fromkeys(render, ""),
+                  render_folders=["/etc/opt"])
+    beta.shows("no file is left", "ls /etc/grapevine/render.d", "")
+    check(beta.run(f"{PID}-render") == pid, "the renderer was not restarted")
+
+
 def test_a_bad_key_fails_the_run() -> None:
     _, beta = site()
     state = f"{PID}; sha256sum {CONFIG}"
@@ -143,11 +180,15 @@ def test_admission_is_switched_on_and_no_run_locks_a_host_out() -> None:
                   admission=True, invitation=invitation)
 
 
-def test_the_short_way_needs_only_an_invitation() -> None:
-    alpha, beta = site()
-    for machine in (alpha, beta):
+def leave_the_overlay() -> None:
+    for machine in site():
         machine.run(f"systemctl stop grapevine && rm /var/lib/grapevine/state.db* && : > {CONFIG}"
                     " && systemctl reset-failed && systemctl start grapevine")
+
+
+def test_the_short_way_needs_only_an_invitation() -> None:
+    alpha, beta = site()
+    leave_the_overlay()
     invitation = alpha.run("grapevine init prod --uses 50 2>/dev/null").split()[2]
     # From its beginning, because it ends with the operator's public key, which the log shows.
     SECRETS.append(invitation.partition("gv2.")[2][:30])
@@ -166,9 +207,37 @@ def test_the_short_way_needs_only_an_invitation() -> None:
     alpha.run("grapevine service wait web --timeout 60s")
 
 
+def test_the_library_of_the_cookbook_gives_reasons_and_no_secrets() -> None:
+    alpha, beta = site()
+    leave_the_overlay()
+    shutil.copy(COOKBOOK / "libraries/command.rb", beta.root / "srv")
+    invitation = alpha.run("grapevine init prod 2>/dev/null").split()[2]
+    expired = alpha.run("grapevine invite --expires 1s 2>/dev/null")
+    secrets = SECRETS + [each.partition("gv2.")[2][:30] for each in (invitation, expired)]
+
+    def ruby(call: str) -> str:
+        return f"ruby -r /srv/command.rb -e {shlex.quote(f'p GrapevineCommand.{call}')}"
+
+    def check_raises(claim: str, call: str, reason: str) -> None:
+        done = beta.attempt(ruby(call))
+        check(done.returncode != 0 and reason in done.stdout and
+              not any(secret in done.stdout for secret in secrets), claim, done.stdout)
+
+    beta.run(f"""umask 077; printf '[overlay.a]\\nkeys = ["{KEY}"]\\nseds = []' > /srv/bad.toml""")
+    check_raises("a misspelt setting is named", "check_configuration('/srv/bad.toml')", "seds")
+    beta.shows("a good file passes", ruby(f"check_configuration('{CONFIG}')"), "true")
+    check_raises("a damaged invitation is explained", f"join('{invitation[:-5]}', 60)", "cut short")
+    beta.run("sleep 2")  # Only the clock ends an invitation.
+    check_raises("so is an expired one", f"join('{expired}', 60)", "expired")
+    beta.shows("the host must still join", ruby("must_join?('prod')"), "true")
+    beta.run(ruby(f"join('{invitation}', 60)"))
+    beta.shows("a member need not", ruby("must_join?('prod')"), "false")
+    check_raises("a missing resolver is explained", "enable_dns", "install -y dnsmasq")
+
+
 def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
-    for name in ("metadata.rb", "attributes/default.rb", "recipes/default.rb"):
-        output_of("ruby", "-c", COOKBOOK / name)
+    for file in COOKBOOK.parent.rglob("*.rb"):
+        output_of("ruby", "-c", file)
     node = json.loads(COOKBOOK.with_name("node.json").read_text())["grapevine"]
     render = """default = {'grapevine' => {}}
         eval File.read('attributes/default.rb')
@@ -179,13 +248,14 @@ def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
     alpha, _ = site()
     (alpha.root / "srv/chef.toml").write_text(output_of(
         "ruby", "-C", COOKBOOK, "-rerb", "-rjson", "-e", render,
-        NODE=json.dumps({**node, **SEEDS, "key": KEY, "admission": True,
+        NODE=json.dumps({**node, **SEEDS, "key": KEY, "admission": True, "labels": {"rack": "r7"},
                          "operators": [KEY.partition(":")[2]]})))
     (alpha.root / "srv/chef.d").mkdir()
     (alpha.root / "srv/chef.d/web.toml").write_text(node["services"]["web"])
     shown = alpha.run("grapevine agent --check --config /srv/chef.toml --services /srv/chef.d")
     check("beta.example" in shown, "the configuration has the seeds", shown)
     check("required" in shown, "the configuration requires admission", shown)
+    check("r7" in shown, "the configuration has the label", shown)
     tell("not run: Chef itself")
 
 

@@ -1,6 +1,6 @@
 name 'grapevine'
-description 'Installs Grapevine, joins an overlay and registers services'
+description 'Installs Grapevine, joins an overlay, registers services and installs templates'
 license 'Apache-2.0'
-version '0.1.0'
+version '0.2.0'
 chef_version '>= 16'
 supports 'debian'

@@ -27,14 +27,13 @@ template '/etc/grapevine/grapevine.toml' do
   source 'grapevine.toml.erb'
   variables(settings: wanted['settings'], overlay: wanted['overlay'], key: overlay_key,
             seeds: wanted['seeds'].to_a, operators: wanted['operators'].to_a,
-            admission: wanted['admission'])
+            admission: wanted['admission'], labels: wanted['labels'].to_hash)
   owner 'grapevine'
   group 'root'
   mode '0600'
   sensitive true
   backup false
-  # Without the service files, because a bad one is only corrected further down.
-  verify 'grapevine agent --check --config %{path} --services /nonexistent'
+  verify { |path| GrapevineCommand.check_configuration(path) }
   # A reload would not apply settings such as dns.bind.
   notifies :restart, 'service[grapevine]', :immediately
 end
@@ -43,25 +42,16 @@ service 'grapevine' do
   action %i[enable start]
 end
 
-# A host that has retired answers with another error, and stays out.
-must_join = lambda do
-  asked = shell_out('grapevine', 'admission', '--overlay', wanted['overlay'], '--json')
-  next asked.exitstatus == 4 if asked.error?
-
-  standing = JSON.parse(asked.stdout)
-  !standing['refusal'].to_s.empty? || (standing['mode'] == 'off' && standing['hosts'].length < 2)
+ruby_block 'join with the invitation' do
+  block { GrapevineCommand.join(invitation, wanted['join_seconds']) }
+  only_if { invitation && GrapevineCommand.must_join?(wanted['overlay']) }
 end
 
-execute 'join with the invitation' do
-  command ['grapevine', 'join', '-', '--timeout', "#{wanted['join_seconds']}s"]
-  input invitation.to_s
-  sensitive true
-  only_if { invitation && must_join.call }
-end
-
-# It changes nothing if the names resolve already.
-execute 'grapevine dns enable' do
-  only_if { wanted['dns'] }
+# Only the command knows whether there is something to change, so the guard runs it. Chef also
+# evaluates guards with --why-run.
+ruby_block 'let programs find services by name' do
+  block { Chef::Log.info('grapevine dns enable has set up the resolver') }
+  only_if { wanted['dns'] && !Chef::Config[:why_run] && GrapevineCommand.enable_dns }
 end
 
 wanted['services'].each do |id, definition|
@@ -99,3 +89,6 @@ ruby_block 'wait until the host has joined' do
   retries wanted['join_seconds']
   retry_delay 1
 end
+
+# Only now, so that no template sees a host that is alone.
+include_recipe 'grapevine::render' unless wanted['render'].empty?

@@ -6,7 +6,10 @@ grapevine_overlay: prod
 grapevine_settings: |
   [http]
   socket_group = "grapevine"
+grapevine_labels: {}
 grapevine_services: {}
+grapevine_render: {}
+grapevine_render_folders: []
 grapevine_members_min: 2
 grapevine_join_seconds: 60
 # In place of an invitation, these write the whole overlay into the configuration.

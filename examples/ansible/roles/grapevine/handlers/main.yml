@@ -2,3 +2,9 @@
 - name: Reload Grapevine
   ansible.builtin.command: grapevine reload
   changed_when: true
+
+- name: Reload the renderer
+  ansible.builtin.shell: >-
+    ! systemctl is-active --quiet grapevine-render ||
+    systemctl kill --kill-who=main --signal=HUP grapevine-render
+  changed_when: true

@@ -120,3 +120,8 @@
   delay: 1
   changed_when: false
   when: not ansible_check_mode
+
+# Only now, so that no template sees a host that is alone.
+- name: Set up the renderer
+  ansible.builtin.include_tasks: render.yml
+  when: grapevine_render | list | length > 0
