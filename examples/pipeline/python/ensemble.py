@@ -20,7 +20,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
-from overlay import Failure, grapevine, run_main, wait_until
+from overlay import Failure, grapevine, own_daemon, run_main, wait_until
 
 PORT = 2181
 STAYING = "--label=leaving!=yes"
@@ -71,9 +71,8 @@ def is_listening(address: str) -> bool:
 
 def living(*filters: str) -> dict[str, str]:
     """The name of each ZooKeeper machine by its address, as the daemon knows them right now."""
-    # Handlers do not inherit GRAPEVINE_URL. They run in the folder of their machine.
     members = json.loads(grapevine("members", "--json", "--label=role=zookeeper", *filters,
-                                   "--url=unix:daemon/api.sock"))["members"]
+                                   *own_daemon()))["members"]
     return {member["addresses"][0].partition(":")[0]: member["name"] for member in members
             if member["status"] in ("alive", "suspect")}
 

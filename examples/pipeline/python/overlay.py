@@ -1,6 +1,7 @@
 """What the programs of the pipeline share: their daemon, waiting, and errors."""
 
 import json
+import os
 import subprocess
 import sys
 import time
@@ -24,6 +25,14 @@ def grapevine(*arguments: str) -> str:
         cause, _, cure = done.stderr.strip().removeprefix("error: ").partition("\n  cure: ")
         raise Failure(cause, cure or f"try: grapevine {' '.join(arguments)}")
     return done.stdout.strip()
+
+
+def own_daemon() -> list[str]:
+    """Flags for handlers, which do not inherit GRAPEVINE_URL.
+
+    Under `machine` they run beside the folder of its daemon. Otherwise they use the host's daemon.
+    """
+    return ["--url=unix:daemon/api.sock"] if os.path.isdir("daemon") else []
 
 
 def instances(service: str) -> list[dict[str, Any]]:

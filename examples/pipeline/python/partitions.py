@@ -8,7 +8,7 @@ from typing import Any
 from kafka import KafkaAdminClient, TopicPartition
 from kafka.errors import KafkaError
 
-from overlay import Failure, grapevine, run_main, wait_until
+from overlay import Failure, grapevine, own_daemon, run_main, wait_until
 
 PARTITIONS = 6
 COPIES = 3
@@ -53,8 +53,7 @@ def create_topics(admin: KafkaAdminClient) -> list[str]:
                for name, (count, policy) in TOPICS.items() if name not in existing}
     if missing:
         admin.create_topics(missing, wait_for_metadata=True)
-    # Handlers do not inherit GRAPEVINE_URL. They run in the folder of their machine.
-    grapevine("state", "put", "pipeline/topics", "lines counts", "--url", "unix:daemon/api.sock")
+    grapevine("state", "put", "pipeline/topics", "lines counts", *own_daemon())
     return list(missing)
 
 

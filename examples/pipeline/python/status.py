@@ -85,7 +85,8 @@ def show(awaited_size: str | None) -> None:
     status.print()
     if problem and awaited_size:
         raise Failure(f"not settled after {PATIENCE_SECONDS} s: {problem}",
-                      "look at the file 'log' in the folder of each machine")
+                      "look at the file 'log' in the folder of each machine; on a real host, "
+                      "run: journalctl -u 'pipeline-*' -u grapevine-render")
     print(f"not settled: {problem}" if problem else f"settled: {status.size}")
 
 
