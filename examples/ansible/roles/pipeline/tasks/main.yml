@@ -1,0 +1,42 @@
+- name: Check the role
+  ansible.builtin.assert:
+    that: pipeline_role in pipeline_roles
+    fail_msg: Set pipeline_role to one of {{ pipeline_roles | join(', ') }}.
+    quiet: true
+
+- name: Update the list of packages, for Java
+  ansible.builtin.command:
+    cmd: apt-get update
+    creates: /usr/bin/java
+
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ pipeline_package }}"
+    dest: /var/cache/pipeline.deb
+    mode: "0644"
+
+- name: Install the package, and Java
+  ansible.builtin.apt:
+    deb: /var/cache/pipeline.deb
+
+- name: Add to the labels and templates that the inventory gives this host
+  ansible.builtin.set_fact:
+    pipeline_labels: "{{ grapevine_labels | default({}) | combine({'role': pipeline_role}) }}"
+    pipeline_render: >-
+      {{ grapevine_render | default({}) |
+         combine({'pipeline': '/opt/pipeline/render/' ~ pipeline_role ~ '.toml'}) }}
+  no_log: true
+
+- name: Run Grapevine with them
+  ansible.builtin.include_role:
+    name: grapevine
+  vars:
+    grapevine_labels: "{{ pipeline_labels }}"
+    grapevine_render: "{{ pipeline_render }}"
+
+- name: Run the unit of this role, and no other
+  ansible.builtin.systemd:
+    name: pipeline-{{ item }}
+    enabled: "{{ item == pipeline_role }}"
+    state: "{{ 'started' if item == pipeline_role else 'stopped' }}"
+  loop: "{{ pipeline_roles }}"

@@ -1,0 +1,7 @@
+name 'pipeline'
+description 'Gives a host one role in the example pipeline of Grapevine'
+license 'Apache-2.0'
+version '0.1.0'
+chef_version '>= 16'
+supports 'debian'
+depends 'grapevine'

@@ -1,0 +1,35 @@
+# What all roles share. It names no other host.
+roles = %w[zookeeper kafka samza ingest]
+own = node.run_state['pipeline_role']
+raise "Use the recipe pipeline::ROLE, with one of: #{roles.join(', ')}." unless own
+if run_context.loaded_recipe?('grapevine')
+  raise 'recipe[grapevine] would miss the role: put the recipe of pipeline before it.'
+end
+
+apt_update 'for Java' do
+  action :update
+  not_if { ::File.exist?('/usr/bin/java') }
+end
+
+package %w[default-jre-headless python3]
+
+remote_file '/var/cache/pipeline.deb' do
+  source node['pipeline']['package']
+  mode '0644'
+  backup false
+end
+
+dpkg_package 'grapevine-pipeline' do
+  source '/var/cache/pipeline.deb'
+  action :upgrade
+end
+
+node.default['grapevine']['labels']['role'] = own
+node.default['grapevine']['render']['pipeline'] = "/opt/pipeline/render/#{own}.toml"
+include_recipe 'grapevine'
+
+roles.each do |role|
+  service "pipeline-#{role}" do
+    action role == own ? %i[enable start] : %i[disable stop]
+  end
+end
