@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of ./dev: runs steps, each into its own log, and sums up.
 #
-# A step NAME is the function step_NAME. It calls run_logged, run_ctest and skip_step.
+# A step NAME is the function step_NAME. It calls run_logged, run_ctest, skip_step and note_step.
 
 LOG_FOLDER=build/log
 STEPS_FAILED=0
@@ -59,6 +59,9 @@ skip_step() {
     exit 0
 }
 
+# note_step TEXT: shown beside the result of the step, if it passes.
+note_step() { printf '%s\n' "$*" >"$LOG_FOLDER/$STEP.note"; }
+
 # skip_if_unchanged FILE...: for a step whose result depends only on these files. If SKIP_UNCHANGED
 # is set, ends it when it has passed with the same files before.
 skip_if_unchanged() {
@@ -87,7 +90,7 @@ run_steps() {
     for name in "$@"; do resume_step "$name" || left+=("$name"); done
     set -- "${left[@]}"
     for name in "$@"; do
-        rm -f "$LOG_FOLDER/$name".{ctest,skipped,command,result,inputs}
+        rm -f "$LOG_FOLDER/$name".{ctest,skipped,note,command,result,inputs}
         : >"$LOG_FOLDER/$name.txt"
     done
     BACKGROUND_STEPS=() BACKGROUND_PID=''
@@ -192,6 +195,7 @@ finish_step() {
         note=$(cat "$LOG_FOLDER/$name.skipped")
     else
         result=passed
+        [[ ! -f $LOG_FOLDER/$name.note ]] || note+=${note:+, }$(<"$LOG_FOLDER/$name.note")
         [[ ! -f $LOG_FOLDER/$name.inputs ]] || mv "$LOG_FOLDER/$name".{inputs,passed}
         [[ -z $RESUME_FOLDER ]] || echo "$seconds $((TESTS_PASSED - passed_before))" \
             "$((TESTS_SKIPPED - skipped_before)) $note" >"$RESUME_FOLDER/$name"

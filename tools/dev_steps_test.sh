@@ -16,6 +16,7 @@ run_in_shell() {
         step_broken() { run_logged false; }
         step_claiming() { printf "the claim\nFAILED  test_it\n" && seq 100 && false; }
         step_skipping() { skip_step "no network"; }
+        step_noting() { note_step "without Chef"; }
         step_pure() { skip_if_unchanged input; grep -q good input; }
         step_careless() { false; true; }
         step_killed() { kill -KILL 0; }
@@ -49,6 +50,7 @@ expect() {
 }
 
 expect 0 '0 passed, 0 failed' plain
+expect 0 "(without Chef)" noting
 expect 0 '20000 passed, 0 failed' tested
 expect 0 '20000 passed, 0 failed' plain tested plain
 expect 0 'no network' skipping tested

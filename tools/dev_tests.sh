@@ -6,8 +6,8 @@ DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan mono lint-libraries
     year mutations determinism)
 NAMED_STEPS=(tsan libraries platforms install old-programs calls site consul-clients grpc-clients
-    containers pipeline deploys setup alerts provisioning endurance other-builds upgrades arm
-    asan-simulated year-admission seeds)
+    containers pipeline pipeline-hosts deploys setup alerts provisioning endurance other-builds
+    upgrades arm asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' other-builds'
@@ -56,7 +56,7 @@ step_workflows() {
 
 step_lint() {
     git ls-files -z '*.sh' dev .ci/run bench/{site,throughput}/run \
-        examples/pipeline/{bin,fetch,machine,run,status} |
+        examples/pipeline/{bin,fetch,machine,pack,run,status,host/{postinst,prerm,start}} |
         run_logged xargs -0 shellcheck -x
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
@@ -306,6 +306,12 @@ step_pipeline() {
     run_logged python3 -B tests/pipeline/test_pipeline.py
 }
 
+step_pipeline-hosts() {
+    [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
+    run_logged tests/packaging/run.sh pipeline_hosts
+    command -v chef-solo || command -v cinc-solo || note_step "Chef was skipped: it is not installed"
+}
+
 step_alerts() {
     use_program
     PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_pages.py
@@ -455,6 +461,7 @@ need_for_steps() {
             other-builds) sections+=(released site package roots arm64 armhf) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
+            pipeline-hosts) sections+=(clients roots provisioning) ;;
             deploys | setup) sections+=(roots install) ;;
             install) sections+=(site package roots install) ;;
             arm) sections+=(site package roots install arm64 armhf) ;;

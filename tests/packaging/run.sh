@@ -14,7 +14,7 @@ if [[ $1 == container ]] && ! cmp -s {$here,build/schemas}/requirements.txt; the
     cp $here/requirements.txt build/schemas
 fi
 # The program that users get. These files take any program, by default that of build/dev.
-[[ $1 =~ ^(deploys|kubernetes|programs|provisioning|setup)$ ]] ||
+[[ $1 =~ ^(deploys|kubernetes|pipeline_hosts|programs|provisioning|setup)$ ]] ||
     export GRAPEVINE_BINARY=build/release/grapevine
 PYTHONPATH=packaging:tests/system python3 -B "$file" "${@:2}" || {
     echo "replay with: $here/run.sh $*"

@@ -274,7 +274,8 @@ class Pages(unittest.TestCase):
     PAGE = "docs/tutorial/pipeline.md"
 
     def setUp(self) -> None:
-        text = (CHECKOUT / self.PAGE).read_text()
+        # The last part needs systemd: tests/packaging/test_pipeline_hosts.py.
+        text, _ = (CHECKOUT / self.PAGE).read_text().split("## Real hosts")
         self.steps, self.rest = text.split("## Run it with one command")
 
     def read(self, text: str) -> None:

@@ -1,0 +1,162 @@
+"""The last part of the pipeline's tutorial, on booted hosts: `./dev test pipeline-hosts`.
+
+The commands are those of the page. The hosts have no way to the internet, so Java is installed.
+"""
+
+import contextlib
+import os
+import re
+import shutil
+import tempfile
+from pathlib import Path
+
+from harness import BINARY, Failed, check, main, skip
+from hosts import Network
+from machines import Machine, booted, copy_libraries, copy_of
+from package import CHECKOUT, output_of
+from pages import read_examples
+from test_deploys import package_of_the_program
+from test_provisioning import blank_root
+
+PAGE = "docs/tutorial/pipeline.md"
+FIRST = ("zookeeper-1", "kafka-1", "samza-1", "ingest-1")
+HOSTS = ("desk", *FIRST, "kafka-2", "ingest-2")
+# For one block of the page, on a busy machine.
+PATIENCE_SECONDS = 1200
+# A line without an answer may be in Kafka, so it is never sent again.
+SEND = """for ((line = 1; ; line++)); do
+    curl -sf -m 20 -o /dev/null -d "line $line" ingest-1:8090/lines && echo $line
+    sleep 0.5
+done >> /srv/accepted"""
+
+
+class Site:
+    """Blank hosts, and a desk that has the examples, the package, and SSH to the others."""
+
+    def __init__(self, resources: contextlib.ExitStack, *boot_options: str) -> None:
+        self.machines: dict[str, Machine] = {}
+        self._resources = resources
+        self._boot_options = boot_options
+        self._network = resources.enter_context(Network())
+        output_of(CHECKOUT / "examples/pipeline/fetch")
+        work = Path(resources.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-")))
+        for host in [self._network.host(name) for name in HOSTS]:
+            root = resources.enter_context(copy_of(blank_root()))
+            copy_libraries(BINARY, root)
+            (root / "etc/hostname").write_text(f"{host.name}\n")
+            shutil.copy(f"/proc/{host.first_process}/root/etc/hosts", root / "etc/hosts")
+            self._boot(host.name, root)
+        self.desk = self.machines["desk"]
+        key = self.desk.run("""cd; mkdir -p .ssh site
+            ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
+            echo 'StrictHostKeyChecking accept-new' > .ssh/config; cat .ssh/id_ed25519.pub""")
+        for machine in self.machines.values():
+            machine.run(f"mkdir -p ~/.ssh; echo '{key}' > ~/.ssh/authorized_keys")
+        home = self.desk.root / "root"
+        for name in ("ansible", "chef", "pipeline"):
+            shutil.copytree(CHECKOUT / "examples" / name, home / "grapevine/examples" / name)
+        shutil.copy(package_of_the_program(work), home / "site")
+
+    def _boot(self, name: str, root: Path) -> None:
+        network = Path(f"/proc/{self._network.host(name).first_process}/ns/net")
+        self.machines[name] = self._resources.enter_context(
+            booted(root, network, *self._boot_options))
+
+    def boot_again(self, name: str) -> None:
+        self._boot(name, self.machines[name].root)
+
+    def type(self, script: str) -> str:
+        done = self.desk.attempt(
+            f"cd ~/site; export LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1\n{script}", PATIENCE_SECONDS)
+        if done.returncode != 0:
+            logs = self.desk.attempt(f"""for host in {' '.join(HOSTS)}; do
+                ssh $host "journalctl -n 30 -u 'pipeline-*' -u 'grapevine*'" || true; done""")
+            raise Failed(f"{script}\n{done.stdout}\n{logs.stdout}")
+        return done.stdout
+
+    def check_counts(self, claim: str, size: str) -> None:
+        """The pipeline settles, accepts new lines, and has counted all so far once."""
+        self.type(f"""pipeline/status --wait {size}
+            wanted=$(($(wc -l < /srv/accepted) + 20))
+            until (($(wc -l < /srv/accepted) >= wanted)); do sleep 1; done""")
+        accepted = set(self.type("sed 's/.*/line &/' /srv/accepted | tee wanted").splitlines())
+        answer = self.type("""for _ in {1..180}; do
+                curl -s ingest-1:8090/counts > counts || true
+                grep -qvxFf <(cut -d ' ' -f 2- counts) wanted || break
+                sleep 1
+            done; cat counts""")
+        counts = {line: count for count, line in re.findall(r"^(\d+) (line \d+)$", answer, re.M)}
+        wrong = {line: counts.get(line) for line in accepted | set(counts)
+                 if counts.get(line) != "1"}
+        check(not wrong, f"{claim}: each of {len(accepted)} lines is counted once", wrong)
+
+    def processes(self) -> list[str]:
+        return [self.machines[name].run(
+            f"systemctl show -p MainPID grapevine grapevine-render pipeline-{name[:-2]}")
+            for name in FIRST]
+
+
+def blocks(section: str) -> list[str]:
+    return [example.text for example in read_examples(PAGE, (CHECKOUT / PAGE).read_text())
+            if example.section == section and example.kind == "sh"]
+
+
+def follow(site: Site, section: str, changes: str) -> None:
+    """`changes` finds the number of changes of each host in the output of the section's tool."""
+    prepare, provision, add_broker = blocks(section)
+    site.type(*blocks("Begin the overlay"))
+    site.type(prepare)
+    said = site.type(provision)
+    site.desk.run(": > /srv/accepted")
+    (site.desk.root / "srv/send").write_text(SEND)
+    site.desk.run("systemd-run bash /srv/send")
+    site.check_counts("four roles are set up", "1/1/1/1")
+    said += site.type(add_broker)
+    site.check_counts("a broker is added", "1/2/1/1")
+
+    before, again = site.processes(), site.type(provision.replace("1/1/1/1", "1/2/1/1"))
+    check(re.findall(changes, again) == ["0"] * len(FIRST), "a second run changes nothing", again)
+    check(site.processes() == before, "and restarts nothing")
+    for name in FIRST:
+        said += site.machines[name].run("journalctl --all --output export | tr -cd '[:print:]'")
+    secret = site.type("cat invitation").partition("gv2.")[2][:30]
+    check(secret not in said + again, "the invitation is in no output or journal")
+
+    first_apple, second_apple = blocks("Lose a host")
+    site.type(first_apple)
+    site.machines["kafka-1"].kill()
+    site.type(second_apple)
+    site.check_counts("the first broker is killed", "1/1/1/1")
+    for name in ("kafka-2", "zookeeper-1"):
+        site.machines[name].power_off()
+        site.boot_again(name)
+        site.check_counts(f"{name} is rebooted", "1/1/1/1")
+    site.boot_again("kafka-1")
+    site.type(*blocks("Or by hand"))
+    site.check_counts("the first broker returns, and an ingest is added by hand", "1/2/1/2")
+
+
+def test_with_ansible() -> None:
+    with contextlib.ExitStack() as resources:
+        follow(Site(resources), "Or with Ansible", r"changed=(\d+)")
+
+
+def test_with_chef() -> None:
+    found = shutil.which("chef-solo") or shutil.which("cinc-solo")
+    if not found:
+        skip("Chef", "neither chef-solo nor cinc-solo is on the PATH")
+        return
+    solo = Path(found).resolve()
+    if not solo.is_relative_to("/opt"):
+        raise Failed(f"the hosts cannot use {solo}: install the package of Chef or Cinc, which "
+                     "has all its files in one folder of /opt")
+    with contextlib.ExitStack() as resources:
+        site = Site(resources, f"--bind-ro=/opt/{solo.parts[2]}")
+        for machine in site.machines.values():
+            machine.run(f"""cd /usr/local/bin; ln -s {solo} chef-solo
+                echo CHEF_LICENSE={os.environ.get('CHEF_LICENSE', '')} >> /etc/environment""")
+        follow(site, "Assign the roles with Chef", r"(\d+)/\d+ resources updated")
+
+
+if __name__ == "__main__":
+    main(globals())
