@@ -309,7 +309,8 @@ step_pipeline() {
 step_pipeline-hosts() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
     run_logged tests/packaging/run.sh pipeline_hosts
-    command -v chef-solo || command -v cinc-solo || note_step "Chef was skipped: it is not installed"
+    command -v chef-solo || command -v cinc-solo ||
+        note_step "Chef was skipped: it is not installed"
 }
 
 step_alerts() {
