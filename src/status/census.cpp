@@ -8,9 +8,14 @@ namespace grapevine::status {
 namespace {
 
 bool is_calm(const service::HostFacts& host, const service::InstanceFacts& instance) {
+    const auto is_about_it = [&](const control::Condition& each) {
+        return each.kind == control::ConditionKind::service_on_loopback &&
+               each.subject == instance.id;
+    };
     return host.presence == service::Presence::alive && !host.bulletin.drain &&
            instance.status == service::Status::passing && !instance.note &&
-           instance.maintenance_until_ms == 0;
+           instance.maintenance_until_ms == 0 &&
+           std::ranges::none_of(host.bulletin.conditions, is_about_it);
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "base/nearest.hpp"
 #include "base/text/shell.hpp"
 #include "control/limits.hpp"
+#include "status/port_trouble.hpp"
 
 namespace grapevine::status {
 namespace {
@@ -336,6 +337,18 @@ std::string ephemeral_losses(const std::string& service, const Overview& overvie
     return gone.empty() ? "" : "; it ran on ephemeral hosts that are gone: " + names_of(gone);
 }
 
+std::string overdue_hosts(const std::string& name, const Overview& overview) {
+    Hosts off;
+    for (const HostView& host : overview.hosts) {
+        if (host.is_overdue(overview.now_ms) &&
+            (std::ranges::count(host.instances, name, &InstanceView::service) > 0 ||
+             std::ranges::count(host.bulletin.windows, name, &service::MaintenanceWindow::service) >
+                 0))
+            off.push_back(&host);
+    }
+    return off.empty() ? "" : "; it ran on hosts that have not returned: " + names_of(off);
+}
+
 std::string why_missing(const Tally& tally) {
     if (tally.overrun) {
         return "its maintenance should be over" +
@@ -360,8 +373,9 @@ ProblemView shortage_of(const Tally& tally, const Overview& overview) {
             .kind = ProblemKind::service_short,
             .severity = severity_of_lack(tally),
             .text = supply_text(tally),
-            .reason = fmt::format("{}, and {}{}", demand, why_missing(tally),
-                                  ephemeral_losses(tally.name, overview)),
+            .reason = fmt::format("{}, and {}{}{}", demand, why_missing(tally),
+                                  ephemeral_losses(tally.name, overview),
+                                  overdue_hosts(tally.name, overview)),
             .cure = fmt::format(
                 "see what happened: grapevine history {}; {}; {}", shell_word(tally.name),
                 tally.drained > 0 || tally.overrun ? "restore or start instances"
@@ -534,6 +548,40 @@ void absorb_results(const Overview& overview, const LastChange& last_change,
     }
 }
 
+/// A port that callers cannot reach probably explains why they testify, or why a check of it fails.
+/// So their page names it, and it gets no warning of its own.
+void absorb_port_troubles(const Overview& overview, std::vector<ProblemView>& problems) {
+    std::map<std::string, std::pair<std::string, const control::Condition*>> troubles;
+    for (const HostView& host : overview.hosts) {
+        if (!host.is_present()) continue;
+        for (const control::Condition& each : host.bulletin.conditions) {
+            if (std::string name = unreachable_service(host, each); !name.empty())
+                troubles.try_emplace(id_of(each), std::move(name), &each);
+        }
+    }
+    std::set<std::string> explained;
+    for (const auto& [id, about] : troubles) {
+        const auto outage = std::ranges::find_if(problems, [&about](const ProblemView& each) {
+            const auto& [name, condition] = about;
+            if (each.service != name) return false;
+            if (each.kind == ProblemKind::service_unserved) return true;
+            return each.kind == ProblemKind::service_failing &&
+                   condition->kind == control::ConditionKind::service_on_loopback &&
+                   std::ranges::count(each.details, condition->subject, &ProblemDetail::instance) >
+                       0;
+        });
+        const auto trouble = std::ranges::find(problems, id, &ProblemView::id);
+        if (outage == problems.end() || trouble == problems.end()) continue;
+        if (explained.insert(outage->id).second) {
+            outage->reason += "; " + trouble->reason;
+            if (about.second->kind == control::ConditionKind::service_on_loopback)
+                outage->cure = trouble->cure + "; " + outage->cure;
+        }
+        absorb(*outage, std::move(*trouble));
+        problems.erase(trouble);
+    }
+}
+
 void add_conditions(const Overview& overview, std::vector<ProblemView>& problems) {
     struct Group {
         const control::Condition* oldest = nullptr;
@@ -577,10 +625,12 @@ void add_conditions(const Overview& overview, std::vector<ProblemView>& problems
     }
 }
 
-std::vector<control::DrainView> drains_of(const std::vector<HostView>& hosts) {
+std::vector<control::DrainView> drains_of(const Overview& overview) {
     std::vector<control::DrainView> drains;
-    for (const HostView& host : hosts) {
-        if (!host.is_present()) continue;
+    for (const HostView& host : overview.hosts) {
+        const bool is_off_for_maintenance =
+            host.is_expected_back && !host.is_overdue(overview.now_ms);
+        if (!host.is_present() && !is_off_for_maintenance) continue;
         const std::string id = control::id_text(host.id);
         if (const auto& drain = host.bulletin.drain) {
             const auto& windows = host.bulletin.windows;
@@ -677,7 +727,8 @@ control::StatusView find_problems(const Overview& overview, const Tallies& talli
     add_testimony(tallies, view.problems);
     for (ProblemView& problem : view.problems) complete(problem);
     absorb_results(overview, last_change, view.problems);
-    view.drains = drains_of(overview.hosts);
+    absorb_port_troubles(overview, view.problems);
+    view.drains = drains_of(overview);
     view.services.reserve(tallies.size());
     for (const auto& [name, tally] : tallies) {
         if (tally.total() > 0 || tally.needs > 0 || tally.verdict == ServiceVerdict::down)

@@ -103,6 +103,46 @@ struct ProblemsTest : ::testing::Test {
     }
 };
 
+TEST_F(ProblemsTest, a_blocked_port_degrades_its_service_and_explains_the_testimony) {
+    add(2, "web");
+    host(3).bulletin.conditions = {{control::ConditionKind::port_unreachable,
+                                    {"demo", "web"},
+                                    "port 80 is silent",
+                                    "open it"}};
+    EXPECT_EQ(view().services.at(0).verdict, control::ServiceVerdict::degraded);
+    EXPECT_EQ(texts(), Texts{"port_unreachable on h3: web"});
+    host(3).bulletin.testimonies.push_back({.service = "web"});
+    host(3).bulletin.testimonies[0].cause = service::Testimony::Cause::unreachable;
+    EXPECT_EQ(texts(),
+              (Texts{"callers on h3 reach no instance of web", "- port_unreachable on h3: web"}));
+    EXPECT_TRUE(view().problems.at(0).reason.ends_with("; port 80 is silent"));
+}
+
+TEST_F(ProblemsTest, a_listener_on_loopback_degrades_its_service_and_explains_its_failing_check) {
+    add(2, "web").id = "web-1";
+    host(2).bulletin.conditions = {
+        {control::ConditionKind::service_on_loopback, {"demo", "web-1"}, "on loopback", "move it"}};
+    EXPECT_EQ(view().services.at(0).verdict, control::ServiceVerdict::degraded);
+    host(2).instances[0].status = Status::critical;
+    ASSERT_EQ(view().problems.size(), 1U);
+    EXPECT_TRUE(view().problems[0].reason.ends_with("; on loopback"));
+    EXPECT_TRUE(view().problems[0].cure.starts_with("move it; "));
+}
+
+TEST_F(ProblemsTest,
+       a_host_that_is_off_is_named_during_its_maintenance_and_in_the_outage_after_it) {
+    expected["db"].needs = 1;
+    set(2, Presence::left);
+    host(2).is_expected_back = true;
+    host(2).bulletin.drain = service::Bulletin::HostDrain{.reason = "kernel"};
+    host(2).bulletin.windows = {{0, 2000, "db", "kernel"}};
+    EXPECT_EQ(texts(), Texts());
+    EXPECT_EQ(view().drains.size(), 1U);
+    now_ms = 2000;
+    EXPECT_TRUE(view().drains.empty());
+    EXPECT_TRUE(view().problems.at(0).reason.ends_with("have not returned: h2"));
+}
+
 TEST_F(ProblemsTest, what_a_dead_host_takes_with_it_stands_under_it) {
     add(1, "web");
     add(2, "web");

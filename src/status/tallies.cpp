@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "status/port_trouble.hpp"
+
 namespace grapevine::status {
 namespace {
 
@@ -74,12 +76,13 @@ void apply_expectation(Tally& tally, const service::ExpectedService& expected) {
     }
 }
 
-control::ServiceVerdict verdict_of(const Tally& tally) {
+control::ServiceVerdict verdict_of(const Tally& tally, const std::set<std::string>& unreachable) {
     using enum control::ServiceVerdict;
     if (tally.has_outage() || (tally.serving() == 0 && !tally.witnesses.empty())) return down;
     if (tally.is_short()) return too_few;
     if (tally.broken() > 0 || !tally.witnesses.empty()) return degraded;
-    return tally.available == 0 ? idle : ok;
+    if (tally.available == 0) return idle;
+    return unreachable.contains(tally.name) ? degraded : ok;
 }
 
 }  // namespace
@@ -110,11 +113,15 @@ Tallies tally_services(const Overview& overview) {
         tally.needs = calm.needs;
     }
     for (const auto& [name, expected] : overview.expected) tallies.try_emplace(name);
+    std::set<std::string> unreachable;
     for (const HostView& host : overview.hosts) {
         if (host.is_retired) continue;
         for (const InstanceView& instance : host.instances)
             count_instance(tallies[instance.service], host, instance, overview.now_ms);
         count_bulletin(tallies, host, overview.now_ms);
+        if (!host.is_present()) continue;
+        for (const control::Condition& each : host.bulletin.conditions)
+            unreachable.insert(unreachable_service(host, each));
     }
     for (auto& [name, tally] : tallies) {
         tally.name = name;
@@ -127,7 +134,7 @@ Tallies tally_services(const Overview& overview) {
         });
         std::ranges::stable_partition(
             tally.witnesses, [](const Witness& each) { return each.testimony.is_insistent; });
-        tally.verdict = verdict_of(tally);
+        tally.verdict = verdict_of(tally, unreachable);
     }
     return tallies;
 }

@@ -50,11 +50,14 @@ class BlockedPorts(Servers):
             print(f"{what} after {time.monotonic() - began:.0f} s")
 
         machine_of(server).filter("iifname lan tcp dport 8080 drop")
-        call_until("the warnings", lambda: set(self.problems(server)),
-                   {BLOCKED + "shop", BLOCKED + "barred", "unserved:shop", ON_LOOPBACK})
+        call_until("the warnings", lambda: len(self.problems(server)), 3)
         call_until("the page", lambda: pages_of(server), ["service_down:shop"])
-        details = self.problems(server)[BLOCKED + "shop"]["details"]
+        problems = self.problems(server)
+        details = problems.pop(BLOCKED + "barred")["details"]
         self.assertEqual(sorted(each["host"] for each in details), ["h2", "h3"])
+        del problems[ON_LOOPBACK]
+        (outage,) = problems.values()
+        self.assertIn("192.0.2.1:8080 on h1 does not answer", outage["reason"])
         machine_of(server).shell("nft flush ruleset")
         call_until("the end", lambda: (set(self.problems(server)), pages_of(server)),
                    ({ON_LOOPBACK}, []))

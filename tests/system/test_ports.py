@@ -93,7 +93,11 @@ class Ports(Servers):
 
         def reported() -> set[str]:
             return {each.removeprefix(prefix) for each in self.problems(caller) if prefix in each}
-        self.becomes(reported, {"shop", "six", "plain"})
+        # The check of plain fails for the same cause, so that is one problem.
+        self.becomes(lambda: reported() - {"plain"}, {"shop", "six"})
+        self.becomes(lambda: ["only at 127.0.0.1" in each["reason"]
+                              for each in self.problems(caller).values()
+                              if "plain" in each["text"]], [True])
         self.assertIn("only at 127.0.0.1, but callers get 192.0.2.1",
                       self.problems(caller)[prefix + "shop"]["reason"])
         self.listen(server, "192.0.2.1", 8080)

@@ -94,8 +94,13 @@ struct ServiceShow : OverlayCommand {
     }
 
 private:
-    void report_no_instance() {
+    void report_no_instance(const json::value& state) {
         console.err << "no instance is known; see: grapevine service list\n";
+        if (number_at(state, "needs") > 0 || text_at(state, "state") == "down") {
+            console.err << "the service is expected; for its maintenance or outage, see: grapevine "
+                           "status\n";
+            return;
+        }
         // If the list is refused, that command says why.
         const json::value all = remote.get("/services").value_or(json::value());
         Texts names;
@@ -112,7 +117,13 @@ private:
         while (!tags->empty() && !rows.empty() && truth_at(rows.back(), "is_unlisted")) {
             rows.pop_back();
         }
-        if (rows.empty()) report_no_instance();
+        if (rows.empty()) report_no_instance(state);
+        if (std::ranges::any_of(items_at(state, "instances"), [](const json::value& each) {
+                return text_at(each, "state") == "lost" && !truth_at(each, "is_tcp");
+            })) {
+            console.err << "ports behind a silent daemon are tested by TCP; a service that has "
+                           "only UDP needs --when-silent keep\n";
+        }
         // All at once: the daemon waits two seconds for a silent host. Each thread has its own
         // copy of `remote` and its own row.
         std::vector<std::jthread> askers;
