@@ -35,7 +35,7 @@ def dead_mount(folder: pathlib.Path) -> Iterator[set[int]]:
     libc = ctypes.CDLL(None)
     assert libc.mount(b"dead", bytes(folder), b"fuse", 0, options) == 0
     hanging: set[int] = set()
-    is_over = threading.Event()
+    is_ready, is_over = threading.Event(), threading.Event()
 
     def serve() -> None:
         while not is_over.is_set():
@@ -45,12 +45,15 @@ def dead_mount(folder: pathlib.Path) -> Iterator[set[int]]:
                 if code == FUSE_INIT:
                     os.write(device, struct.pack("=IiQIIIIHHI", 40, 0, number, 7, 19, 0,
                                                  FUSE_PARALLEL_DIROPS, 1, 1, 4096))
+                    is_ready.set()
                 elif pid != 0:
                     hanging.add(pid)
 
     server = threading.Thread(target=serve)
     server.start()
     try:
+        # Until then the kernel passes on only one lookup in a folder, and holds the others back.
+        assert is_ready.wait(PATIENCE)
         yield hanging
     finally:
         is_over.set()
@@ -74,11 +77,11 @@ class Hangs(test_checks.ChecksTest):
             self.write(name, f'type = "script"\ncommand = {command}')
             file = self.files / f"{name}.toml"
             file.write_text(file.read_text().replace(f'"{PATIENCE}s"', '"300ms"'))
-        self.start()
         with dead_mount(self.mount) as hanging:
+            self.start()
             for count, name in enumerate(commands, 1):
                 self.assertTrue(until(lambda: "cannot be killed" in self.result(name)[1]
-                                      and len(hanging) >= count), name)
+                                      and len(hanging) >= count), (self.result(name), hanging))
             self.assertEqual(len(hanging), len(commands))
             self.assertEqual(self.result("other")[0], "passing")
         threads = pathlib.Path(f"/proc/{self.daemon.process.pid}/task")

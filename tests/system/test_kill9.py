@@ -11,7 +11,7 @@ import threading
 import time
 
 from daemons import PATIENCE
-from harness import KEY, SEED, SOAK, Failed, agents, check, free_port, main, tell, wait_until
+from harness import KEY, SEED, SOAK, Failed, agents, check, main, tell, wait_until
 
 ROUNDS = 200 if SOAK else 50
 KEYS = 40
@@ -118,11 +118,10 @@ def compare(agent, records, overlays, entries):
 
 def test_nothing_acknowledged_is_lost():
     dice = random.Random(SEED)
-    bind = f"127.0.0.1:{free_port()}"
     records, overlays, entries = {}, set(), {}
     written = made = shared = 0
     with agents({"d1": ["--overlay", "demo", "--key", KEY, "--profile", "fast",
-                        "--bind", bind]}) as daemons:
+                        "--bind", "127.0.0.1:0"]}) as daemons:
         agent = daemons["d1"]
         view = agent.view()
         begun = time.monotonic()
