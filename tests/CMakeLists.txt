@@ -49,6 +49,12 @@ if(TARGET grapevine)
       PROPERTIES ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine)
   endif()
   file(GLOB system_scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*.py)
+  # These try large sizes, many faults or earlier releases with features that shorter tests cover.
+  # They run in `./dev test scenarios`.
+  set(scenarios admission build_your_own changes compatibility crowded_history datacenters dead_disk
+      evidence flood formats grammar guides_keep_the_cluster kill9 maelstrom migration package
+      power_cut render_examples requests restarts sizes slips small_machines state_bulk thin_uplink)
+  list(TRANSFORM scenarios PREPEND test_)
   foreach(script ${system_scripts})
     file(STRINGS ${script} main REGEX "^if __name__ == .__main__.:")
     cmake_path(GET script STEM name)
@@ -59,6 +65,9 @@ if(TARGET grapevine)
     endif()
     set(when)
     set(labels system)
+    if(name IN_LIST scenarios)
+      list(APPEND labels scenario)
+    endif()
     if(name MATCHES "^test_(mixture|upgrade)$")
       # These take minutes, or need a released program, which takes minutes to build.
       set(when CONFIGURATIONS soak)

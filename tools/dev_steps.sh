@@ -290,6 +290,7 @@ print_summary() {
     print_slowest
     print_causes
     ((TESTS_SKIPPED == 0)) || printf '%s tests were skipped\n' "$TESTS_SKIPPED"
-    printf '%s passed, %s failed\n' "$TESTS_PASSED" "$TESTS_FAILED"
+    printf '%s passed, %s failed%s\n' "$TESTS_PASSED" "$TESTS_FAILED" \
+        "${CLOSING_NOTE:+; $CLOSING_NOTE}"
     ((STEPS_FAILED == 0)) || exit 1
 }

@@ -2,13 +2,13 @@
 # Part of ./dev: the steps of `./dev test`, and which of them each of its three sizes runs.
 # shellcheck disable=SC2034  # dev_steps.sh reads these variables.
 
-DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
-CHECK_STEPS=(format workflows lint sanitizers fuzz asan mono lint-libraries
-    year mutations determinism)
+DEFAULT_STEPS=(layers build unit web system clients simulated)
+CHECK_STEPS=(format workflows lint sanitizers fuzz asan scenarios mono lint-libraries
+    heavy year mutations determinism)
 NAMED_STEPS=(tsan libraries platforms install old-programs calls site consul-clients grpc-clients
     containers pipeline pipeline-hosts deploys setup alerts provisioning endurance other-builds
     upgrades arm asan-simulated year-admission seeds)
-WAITING_STEPS='unit web system clients asan tsan mono libraries platforms'
+WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' other-builds'
 
@@ -225,13 +225,16 @@ step_determinism() {
     ASAN_OPTIONS=$ASAN_LIGHT run_logged tests/determinism.sh build/{dev,asan}/grapevine
 }
 
-step_system() {
+# test_daemons OPTION...: the system tests that these options of ctest select.
+test_daemons() {
     build dev grapevine grapevine-maelstrom grapevine-portable example_rumor
     run_logged tests/clients/build.sh python grpc-python
     use_memory_for_files
     # They wait more than they work.
-    run_ctest --test-dir build/dev -j $((2 * JOBS + 1)) -L system
+    run_ctest --test-dir build/dev -j $((2 * JOBS + 1)) "$@"
 }
+step_system() { test_daemons -L system -LE scenario; }
+step_scenarios() { test_daemons -L scenario; }
 
 # Our libraries: installed as users install them, and run against real daemons.
 test_libraries() {
@@ -515,7 +518,10 @@ check_steps() {
 
 command_test() {
     case $* in
-        '') SKIP_UNCHANGED=1 && set -- "${DEFAULT_STEPS[@]}" ;;
+        '')
+            SKIP_UNCHANGED=1 && set -- "${DEFAULT_STEPS[@]}"
+            CLOSING_NOTE='./dev test checks runs the longer tests, and ./dev help lists all others'
+            ;;
         checks) SKIP_UNCHANGED=1 && set -- "${CHECK_STEPS[@]}" ;;
         release | 'release '*)
             check_steps "${@:2}"
