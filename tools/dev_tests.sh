@@ -109,6 +109,13 @@ skip_if_same_programs() {
     skip_if_unchanged "$@" "${data[@]}" dev tools/dev_tests.sh
 }
 
+# parts_of_program FOLDER...: what the program is linked from, without the hash of the commit and
+# the page, which change no simulation.
+parts_of_program() {
+    find "$@" -maxdepth 1 -name 'libgv_*.a' ! -name libgv_commit.a ! -name libgv_page.a
+    echo src/cli/main.cpp
+}
+
 # skip_if_same_tests FOLDER LABEL
 skip_if_same_tests() {
     local programs
@@ -211,17 +218,21 @@ step_mutations() {
 
 # Simulated years have no bad score.
 check_year() {
+    local parts
     build dev grapevine
-    skip_if_same_programs build/dev/grapevine tools/check_year.py
+    mapfile -t parts < <(parts_of_program build/dev)
+    skip_if_same_programs "${parts[@]}" tools/check_year.py
     run_logged python3 -B tools/check_year.py build/dev/grapevine "$@"
 }
 step_year-admission() { check_year --admission; }
 step_year() { check_year; }
 
 step_determinism() {
+    local parts
     build dev grapevine
     build asan grapevine
-    skip_if_same_programs build/{dev,asan}/grapevine tests/determinism.sh
+    mapfile -t parts < <(parts_of_program build/{dev,asan})
+    skip_if_same_programs "${parts[@]}" tests/determinism.sh
     ASAN_OPTIONS=$ASAN_LIGHT run_logged tests/determinism.sh build/{dev,asan}/grapevine
 }
 
