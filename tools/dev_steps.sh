@@ -182,7 +182,7 @@ finish_step() {
     local name=$1 number=$2 code=$3 seconds=$4 log=$5 result note=''
     local passed_before=$TESTS_PASSED skipped_before=$TESTS_SKIPPED
     CTEST_FAILED=0
-    if [[ -f $LOG_FOLDER/$name.ctest ]] && count_tests "$LOG_FOLDER/$name.ctest"; then
+    if count_tests "$name"; then
         note=$CTEST_NOTE
     fi
     if ((code != 0)); then
@@ -208,17 +208,31 @@ finish_step() {
     ((code == 0)) || show_failure "$name" "$log"
 }
 
-# Adds the last lines of ctest to the sums, and says them in CTEST_FAILED and CTEST_NOTE. Fails when
-# ctest came to no sum.
+# Prints how many tests ran, failed and were skipped, by the closing lines of ctest or else by those
+# of each run of unittest. Prints nothing without such lines.
+sums_of_step() {
+    if [[ -f $LOG_FOLDER/$1.ctest ]]; then
+        awk '/^[0-9]+% tests passed, / { failed = $4; total = $9 }
+             /^[ \t]+[0-9]+ - .* \(Skipped\)$/ { skipped++ }
+             END { if (total) print total, failed, skipped + 0 }' "$LOG_FOLDER/$1.ctest"
+    else
+        awk -F '[ (=,)]+' '/^Ran [0-9]+ tests?( |$)/ { total += $2 }
+             /^(OK|FAILED) \(/ { for (at = 2; at < NF; at++) sum[$at] += $(at + 1) }
+             END { if (total) print total, sum["failures"] + sum["errors"], sum["skipped"] + 0 }' \
+            "$LOG_FOLDER/$1.txt"
+    fi
+}
+
+# Adds the tests of a step to the sums, and says them in CTEST_FAILED and CTEST_NOTE. Fails when the
+# step came to no sum.
 count_tests() {
     local total skipped passed
-    read -r CTEST_FAILED total < <(sed -nE \
-        's/^[0-9]+% tests passed, ([0-9]+) tests? failed out of ([0-9]+).*/\1 \2/p' "$1") || {
+    read -r total CTEST_FAILED skipped < <(sums_of_step "$1") || {
         CTEST_FAILED=0
         return 1
     }
-    skipped=$(grep -cE '^\s+[0-9]+ - .* \(Skipped\)$' "$1" || true)
     passed=$((total - CTEST_FAILED - skipped))
+    ((passed >= 0)) || passed=0 # unittest counts each failed part of one test.
     TESTS_FAILED=$((TESTS_FAILED + CTEST_FAILED))
     TESTS_SKIPPED=$((TESTS_SKIPPED + skipped))
     TESTS_PASSED=$((TESTS_PASSED + passed))

@@ -17,6 +17,10 @@ run_in_shell() {
         step_claiming() { printf "the claim\nFAILED  test_it\n" && seq 100 && false; }
         step_skipping() { skip_step "no network"; }
         step_noting() { note_step "without Chef"; }
+        step_python() {
+            printf "Ran 5 tests in 1s\n\nOK (skipped=1)\nRan 4 tests in 1s\n\n"
+            echo "FAILED (failures=1, errors=2)" && false
+        }
         step_pure() { skip_if_unchanged input; grep -q good input; }
         step_careless() { false; true; }
         step_killed() { kill -KILL 0; }
@@ -51,6 +55,8 @@ expect() {
 
 expect 0 '0 passed, 0 failed' plain
 expect 0 "(without Chef)" noting
+expect 1 '(5 passed, 3 failed, 1 skipped)' python
+CLOSING_NOTE="more" expect 0 '0 passed, 0 failed; more' plain
 expect 0 '20000 passed, 0 failed' tested
 expect 0 '20000 passed, 0 failed' plain tested plain
 expect 0 'no network' skipping tested

@@ -94,7 +94,10 @@ def main() -> int:
     finally:
         for driver in drivers:
             driver.program.kill()
-    return 1 if any(results.values()) else 0
+    failed = sum(map(bool, results.values()))
+    # In the words of unittest, which ./dev test counts.
+    print(f"Ran {len(results)} tests", f"FAILED (failures={failed})" if failed else "OK", sep="\n")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":
