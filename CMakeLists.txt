@@ -30,6 +30,14 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "wasm32")
   include(GrapevineWasm)
   return()
 endif()
+include(CheckCXXSourceCompiles)
+check_cxx_source_compiles("#include <expected>
+  int main() { return *std::expected<int, int>(0); }" GRAPEVINE_HAS_EXPECTED)
+if(NOT GRAPEVINE_HAS_EXPECTED)
+  unset(GRAPEVINE_HAS_EXPECTED CACHE)
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} cannot compile std::expected, which libstdc++ hides "
+                      "from clang 18 and older. Use g++ 12 or clang 19, or a later version.")
+endif()
 include(GrapevinePage)
 include(GrapevineThrift)
 
