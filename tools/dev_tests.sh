@@ -56,7 +56,7 @@ step_workflows() {
 
 step_lint() {
     git ls-files -z '*.sh' dev .ci/run bench/{site,throughput}/run \
-        examples/pipeline/{bin,fetch,machine,pack,run,status,host/{postinst,prerm,start}} |
+        examples/pipeline/{bin,fetch,machine,pack,run,status,host/{postinst,prerm,resign,start}} |
         run_logged xargs -0 shellcheck -x
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab

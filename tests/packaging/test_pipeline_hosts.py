@@ -21,6 +21,7 @@ from test_provisioning import blank_root
 PAGE = "docs/tutorial/pipeline.md"
 FIRST = ("zookeeper-1", "kafka-1", "samza-1", "ingest-1")
 HOSTS = ("desk", *FIRST, "kafka-2", "ingest-2")
+RESIGN = "/opt/pipeline/host/resign"
 # For one block of the page, on a busy machine.
 PATIENCE_SECONDS = 1200
 # A line without an answer may be in Kafka, so it is never sent again.
@@ -101,6 +102,21 @@ def blocks(section: str) -> list[str]:
             if example.section == section and example.kind == "sh"]
 
 
+def make_a_zookeeper_by_mistake(site: Site, add_broker: str) -> None:
+    """Ends with two ZooKeepers, of which neither has a majority alone."""
+    mistake = (add_broker.replace("::kafka", "::zookeeper").replace("1/2/1/1", "2/1/1/1")
+               .replace("--limit", "-e pipeline_role=zookeeper --limit"))
+    first = site.machines["zookeeper-1"]
+    state = "cd /etc/grapevine; cat grapevine.toml; stat -c '%U %a' grapevine.toml"
+    before = first.run(state), site.processes()
+    first.refuses("the only ZooKeeper cannot resign", RESIGN, "no other ZooKeeper")
+    check((first.run(state), site.processes()) == before, "and stays as it was")
+    site.type(mistake)
+    site.type(f"ssh kafka-2 {RESIGN}")
+    site.check_counts("one of two ZooKeepers is taken out", "1/1/1/1")
+    site.type(mistake)
+
+
 def follow(site: Site, section: str, changes: str) -> None:
     """`changes` finds the number of changes of each host in the output of the section's tool."""
     prepare, provision, add_broker = blocks(section)
@@ -111,8 +127,9 @@ def follow(site: Site, section: str, changes: str) -> None:
     (site.desk.root / "srv/send").write_text(SEND)
     site.desk.run("systemd-run bash /srv/send")
     site.check_counts("four roles are set up", "1/1/1/1")
+    make_a_zookeeper_by_mistake(site, add_broker)
     said += site.type(add_broker)
-    site.check_counts("a broker is added", "1/2/1/1")
+    site.check_counts("one of two ZooKeepers becomes a broker", "1/2/1/1")
 
     before, again = site.processes(), site.type(provision.replace("1/1/1/1", "1/2/1/1"))
     check(re.findall(changes, again) == ["0"] * len(FIRST), "a second run changes nothing", again)

@@ -153,6 +153,39 @@ def test_templates_and_handlers_are_installed_changed_and_removed() -> None:
     check(beta.run(f"{PID}-render") == pid, "the renderer was not restarted")
 
 
+def test_a_missing_folder_is_named_before_anything_changes() -> None:
+    _, beta = site()
+    shutil.copy(COOKBOOK / "libraries/command.rb", beta.root / "srv")
+    ruby = "ruby -C / -r /srv/command.rb -e 'p GrapevineCommand.folder_error(ARGV)' /etc/opt"
+    beta.shows("the cookbook accepts a folder", ruby, "nil")
+    for bad in ("/etc/defualt", "/etc/passwd", "."):
+        reason = f"{bad} is not the absolute path of a folder"
+        changes, said = play(beta, render={"peers": ""}, render_folders=["/etc/opt", bad],
+                             labels={"rack": "new"})
+        check(changes is None and reason in said and " changed=0 " in said,
+              f"the role refuses {bad}", said[-4000:])
+        check(reason in beta.run(f"{ruby} {bad}"), "so does the cookbook")
+
+
+def test_the_pipeline_refuses_settings_without_the_group_of_the_socket() -> None:
+    _, beta = site()
+    shutil.copy(COOKBOOK.with_name("pipeline") / "libraries/settings.rb", beta.root / "srv")
+    for settings, is_refused in (("[dns]\nbind = '127.0.0.1:8600'\n", True),
+                                 ("[http]\n# socket_group = 'grapevine'\n", True),
+                                 ("http.socket_group = 'grapevine-users'", True),
+                                 ('[dns]\n[http]\nsocket_group = "grapevine"\n', False)):
+        variables = json.dumps({"pipeline_role": "ingest", "grapevine_settings": settings})
+        # This host has no pipeline.deb, so a run that passes the check ends there.
+        said = beta.attempt(f"""cd /srv/ansible; LC_ALL=C.UTF-8 ansible-playbook -i beta, \
+            -c local pipeline.yml -e {shlex.quote(variables)}""").stdout
+        check(("Add socket_group" if is_refused else "pipeline.deb") in said and
+              " changed=0 " in said, f"the role judges {settings!r}", said)
+        done = beta.attempt("ruby -r /srv/settings.rb -e 'PipelineSettings.check(ARGV[0])' " +
+                            shlex.quote(settings))
+        check("Add socket_group" in done.stdout if is_refused else done.returncode == 0,
+              "so does the cookbook", done.stdout)
+
+
 def test_a_bad_key_fails_the_run() -> None:
     _, beta = site()
     state = f"{PID}; sha256sum {CONFIG}"

@@ -3,6 +3,7 @@
 prepare      before a server starts: writes its files
 reconfigure  the handler: adds and removes servers
 leave        before a machine stops: waits until the others can do without its vote
+resign       before a host gives up the role: the same, but another server must stay
 """
 
 import contextlib
@@ -158,17 +159,36 @@ def reconfigure() -> None:
         raise Failure(f"{late[0]} does not serve yet", "if this lasts, look at its log")
 
 
+def others_staying() -> set[str]:
+    return living(STAYING).keys() - {os.environ["ADDRESS"]}
+
+
+def is_removed_by(others: set[str]) -> bool:
+    present = voters(others)
+    return bool(present) and os.environ["ADDRESS"] not in present
+
+
 def leave() -> None:
     """The server runs meanwhile: of two servers, one alone cannot remove the other."""
-    own = os.environ["ADDRESS"]
-
     def is_free_to_go() -> bool:
-        others = living(STAYING).keys() - {own}
-        return not others or own not in (voters(others) or [own])
+        others = others_staying()
+        return not others or is_removed_by(others)
 
     if not wait_until(is_free_to_go, 30):
         raise Failure("the handler has not removed this server", "see 'grapevine info'")
 
 
+def resign() -> None:
+    if not others_staying():
+        raise Failure("no other ZooKeeper is alive to keep the data of this one",
+                      "first start or add another one; or, to end the pipeline, run here: "
+                      "systemctl disable --now pipeline-zookeeper")
+    if not wait_until(lambda: is_removed_by(others_staying()), 90):
+        raise Failure("the other ZooKeepers have not removed this one from the ensemble",
+                      "start those that are down, and try again; on their hosts, see: "
+                      "journalctl -u pipeline-zookeeper -u grapevine-render")
+
+
 if __name__ == "__main__":
-    run_main({"prepare": prepare, "reconfigure": reconfigure, "leave": leave}[sys.argv[1]], *ERRORS)
+    run_main({"prepare": prepare, "reconfigure": reconfigure, "leave": leave,
+              "resign": resign}[sys.argv[1]], *ERRORS)

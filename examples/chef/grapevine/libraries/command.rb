@@ -19,6 +19,13 @@ module GrapevineCommand
     true
   end
 
+  # systemd does not start the renderer if a folder is missing. Returns nil if all are there.
+  def folder_error(folders)
+    bad = folders.find { |path| !path.start_with?('/') || !File.directory?(path) }
+    bad && "#{bad} is not the absolute path of a folder on this host. Correct the attribute " \
+           'grapevine.render_folders, or create the folder before this recipe runs.'
+  end
+
   # A host that has retired answers with another error, and stays out.
   def must_join?(overlay)
     output, _, status = Open3.capture3('grapevine', 'admission', '--overlay', overlay, '--json')

@@ -10,6 +10,12 @@ unless invitation || overlay_key
 end
 raise 'Set the attribute grapevine.seeds.' if !invitation && wanted['seeds'].empty?
 
+# A resource, because an earlier one can create a folder. With the guard, it reports no change.
+ruby_block "check the renderer's folders" do
+  block { raise GrapevineCommand.folder_error(wanted['render_folders']) }
+  only_if { !wanted['render'].empty? && !GrapevineCommand.folder_error(wanted['render_folders']).nil? }
+end
+
 deb = '/var/cache/grapevine.deb'
 
 remote_file deb do

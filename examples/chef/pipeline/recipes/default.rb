@@ -6,6 +6,8 @@ if run_context.loaded_recipe?('grapevine')
   raise 'recipe[grapevine] would miss the role: put the recipe of pipeline before it.'
 end
 
+PipelineSettings.check(node['grapevine']['settings'])
+
 apt_update 'for Java' do
   action :update
   not_if { ::File.exist?('/usr/bin/java') }
@@ -22,6 +24,12 @@ end
 dpkg_package 'grapevine-pipeline' do
   source '/var/cache/pipeline.deb'
   action :upgrade
+end
+
+# A host that was a ZooKeeper first gives up its vote.
+execute '/opt/pipeline/host/resign' do
+  not_if { own == 'zookeeper' }
+  only_if 'systemctl is-enabled --quiet pipeline-zookeeper'
 end
 
 node.default['grapevine']['labels']['role'] = own

@@ -6,6 +6,25 @@
     fail_msg: Set grapevine_package and grapevine_invitation; or grapevine_key and grapevine_seeds.
     quiet: true
 
+# systemd does not start the renderer if one is missing.
+- name: Look for the renderer's folders
+  ansible.builtin.stat:
+    path: "{{ item }}"
+    follow: true
+  loop: "{{ grapevine_render_folders if grapevine_render | list else [] }}"
+  register: grapevine_found
+
+- name: Check these folders
+  ansible.builtin.assert:
+    that: item.item is abs and item.stat.isdir | default(false)
+    fail_msg: >-
+      {{ item.item }} is not the absolute path of a folder on this host.
+      Correct grapevine_render_folders, or create the folder before this role runs.
+    quiet: true
+  loop: "{{ grapevine_found.results | default([]) }}"
+  loop_control:
+    label: "{{ item.item }}"
+
 - name: Copy the package
   ansible.builtin.copy:
     src: "{{ grapevine_package }}"

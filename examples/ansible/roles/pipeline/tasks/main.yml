@@ -4,6 +4,16 @@
     fail_msg: Set pipeline_role to one of {{ pipeline_roles | join(', ') }}.
     quiet: true
 
+- name: Check the settings
+  ansible.builtin.assert:
+    that: grapevine_settings is undefined or grapevine_settings is search(pipeline_group_line)
+    fail_msg: >-
+      grapevine_settings keeps the programs of the pipeline from their daemon.
+      Add socket_group = "grapevine" to it, in the table [http].
+    quiet: true
+  vars:
+    pipeline_group_line: (?m)^[^#\n]*socket_group\W+grapevine["']
+
 - name: Update the list of packages, for Java
   ansible.builtin.command:
     cmd: apt-get update
@@ -18,6 +28,12 @@
 - name: Install the package, and Java
   ansible.builtin.apt:
     deb: /var/cache/pipeline.deb
+
+- name: Give up the vote, if the host was a ZooKeeper
+  ansible.builtin.command:
+    cmd: /opt/pipeline/host/resign
+    removes: /etc/systemd/system/multi-user.target.wants/pipeline-zookeeper.service
+  when: pipeline_role != 'zookeeper'
 
 - name: Add to the labels and templates that the inventory gives this host
   ansible.builtin.set_fact:
