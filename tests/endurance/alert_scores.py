@@ -13,14 +13,26 @@ from truth import NEEDS, PORTS, World
 OUTAGE_ALLOWANCE = 180
 SHORTAGE_ALLOWANCE = 300
 OUTLAST_ALLOWANCE = 90
+DIAGNOSIS_ALLOWANCE = 90
 SERVICE_ALERTS = ("ServiceDown", "ServiceShort")
 
 
 def judge_alerts(journal: Journal) -> Iterator[Point]:
+    yield from judge_diagnoses(journal)
     for service in PORTS:
         yield from judge_silence(journal, service)
     for alert in sorted({alert for poll in journal.polls for alert in poll.firing}):
         yield from judge_pages(journal, alert)
+
+
+def judge_diagnoses(journal: Journal) -> Iterator[Point]:
+    history = journal.history
+    for status in journal.statuses:
+        for instance, obstacle in history.at(status.at).obstacles.items():
+            since = history.since(lambda world: world.obstacles.get(instance), status.at)
+            problem = obstacle.problem(instance.service)
+            if status.at > since + DIAGNOSIS_ALLOWANCE and problem not in status.items:
+                yield Point("missed", status.at, f"{status.host}: status does not show {problem}")
 
 
 def is_named(service: str, poll: Poll) -> bool:
@@ -41,6 +53,13 @@ class Trouble(NamedTuple):
             return any(itertools.starmap(journal.history.at(at).hears,
                                          itertools.product(self.hosts, journal.scraped)))
 
+        def keeps_running(host: str) -> bool:
+            return journal.history.always(
+                lambda world: world.daemon_runs[host], moment - self.allowance, moment)
+
+        # The trouble of a caller begins again with its daemon, so its witness has kept running.
+        if journal.faults_overlap and not any(map(keeps_running, journal.scraped)):
+            return False
         return is_watched(moment) and self.allowance < sum(
             poll.at - before.at for before, poll in itertools.pairwise(journal.polls)
             if self.since < poll.at <= moment and is_watched(poll.at))
@@ -95,6 +114,28 @@ def has_cause(alert: Alert, world: World) -> bool:
     return world.has_fault()
 
 
+def was_witness_away(journal: Journal, alert: Alert, ended: float) -> bool:
+    """Whether the absence of its witness explains why an alert has ended before its cause."""
+    history, begin = journal.history, max(journal.began, ended - OUTLAST_ALLOWANCE)
+
+    def is_plain_to_all(world: World) -> bool:
+        return not any(map(world.serves, world.instances(alert.subject)))
+
+    def stays(host: str) -> bool:
+        return history.always(lambda world: world.daemon_runs[host] and any(
+            world.hears(host, each) for each in journal.scraped), begin, ended)
+
+    # One host testifies for all callers that fail, and the journal does not show which.
+    witnesses: set[str] = set()
+    if alert.name == "ServiceDown" and not history.always(is_plain_to_all, begin, ended):
+        witnesses = {each.host for each in journal.requests
+                     if each.service == alert.subject and begin <= each.began <= ended
+                     and each.listed is not None and each.outcome is not Outcome.SERVED}
+    elif alert.subject == "condition:state_restored":
+        witnesses = set(history.at(ended).disk_losses)
+    return not all(map(stays, witnesses)) or not any(map(stays, journal.scraped))
+
+
 def judge_pages(journal: Journal, alert: Alert) -> Iterator[Point]:
     def is_caused(world: World) -> bool:
         return has_cause(alert, world)
@@ -109,12 +150,16 @@ def judge_pages(journal: Journal, alert: Alert) -> Iterator[Point]:
                 and not any(begin <= each <= moment for each in failures))
 
     text, paged_at = f"the alert '{alert.name} {alert.subject}'", -math.inf
+    ended = -math.inf
     for is_firing, polls in itertools.groupby(journal.polls, lambda poll: alert in poll.firing):
         if not is_firing:
+            ended = next(polls).at
             continue
         moments = [poll.at for poll in polls]
         if paged_at > -math.inf and journal.history.always(is_caused, paged_at, moments[0]):
-            yield Point("needless", moments[0], f"{text} pages twice for one cause")
-        elif late := next(filter(is_outlasting, moments), None):
+            is_excused = journal.faults_overlap and was_witness_away(journal, alert, ended)
+            yield Point("repeated" if is_excused else "needless", moments[0],
+                        f"{text} pages twice for one cause")
+        if late := next(filter(is_outlasting, moments), None):
             yield Point("needless", late, f"{text} has no cause")
         paged_at = moments[0]

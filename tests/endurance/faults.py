@@ -9,19 +9,24 @@ import threading
 import time
 
 import clocks
+from alert_scores import DIAGNOSIS_ALLOWANCE, is_named
 from daemons import OK
-from journal import Journal
+from journal import Journal, Reading
 from machine import Machine
 from plan import Fault, Plan
 from switch import Switch
-from truth import Damage, Drain, Health, LinkFault, Power
+from truth import Damage, Drain, Health, LinkFault, Obstacle, Power
+from writer import get
 
 # From the end of a program until another one has its port or address, as in the simulated year.
 REUSE_SECONDS = (7, 20)
+# The default check notices each phase, and a working phase is twice the allowance of a return.
+FLAP_PHASES = ((Health.SICK, 4), (Health.WORKING, 6))
+PAGED_SECONDS = 45  # Three evaluations of the rules, in which a page could end and return.
 
 
-def play_faults(plan: Plan, machines: dict[str, Machine], switch: Switch, journal: Journal,
-                pool: concurrent.futures.Executor) -> None:
+def play_overlapping(plan: Plan, machines: dict[str, Machine], switch: Switch, journal: Journal,
+                     pool: concurrent.futures.Executor) -> None:
     """Returns when everything is repaired. The pool needs a thread for each fault."""
     # The plan keeps faults with the same claim apart, but a repair can take longer than planned.
     locks = {claim: threading.Lock() for fault in plan.faults for claim in fault.claims}
@@ -32,24 +37,67 @@ def play_faults(plan: Plan, machines: dict[str, Machine], switch: Switch, journa
             for claim in sorted(fault.claims):
                 stack.enter_context(locks[claim])
             if time.monotonic() < journal.began + plan.seconds:
-                journal.note(f"fault {fault.number}: {fault.kind}, {fault.seconds:.0f} s")
-                getattr(Injection(fault, plan, machines, switch, journal), fault.kind)()
+                Injection(fault, plan, machines, switch, journal).play()
 
     for done in concurrent.futures.as_completed([pool.submit(play, each) for each in plan.faults]):
         done.result()
 
 
+def problem_ids(machine: Machine) -> frozenset[str]:
+    """With those that status shows as a part of another problem."""
+    return frozenset(name for each in get(machine, "/status")["problems"]
+                     for name in (each["id"], *each.get("absorbed", ())))
+
+
 class Injection:
-    """Has a method for each kind in plan.KINDS."""
+    """Has a method for each kind in plan.KINDS and plan.EVERYDAY_FAULTS."""
 
     def __init__(self, fault: Fault, plan: Plan, machines: dict[str, Machine], switch: Switch,
                  journal: Journal) -> None:
         self._fault, self._plan, self._switch, self._journal = fault, plan, switch, journal
+        self._fleet = machines
         self._machines = [machines[host] for host in fault.hosts]
         self._machine = self._machines[0]
         self._program = self._machine.programs[fault.service]
         # Its own generator, so that a replay of only some faults makes the same choices.
         self._random = random.Random(f"{plan.seed}/{fault.number}")
+
+    def play(self) -> None:
+        fault = self._fault
+        self._journal.note(f"fault {fault.number}: {fault.kind}, {fault.seconds:.0f} s")
+        getattr(self, fault.kind)()
+
+    def flap(self) -> None:
+        end = time.monotonic() + self._fault.seconds
+        while time.monotonic() < end:
+            for health, seconds in FLAP_PHASES:
+                self._program.set_health(health)
+                time.sleep(seconds)
+
+    def restart_callers(self) -> None:
+        """One daemon is restarted, and later another one crashes."""
+        for host, number in zip(self._random.sample(self._plan.calling, 2),
+                                (signal.SIGTERM, signal.SIGKILL)):
+            self._journal.history.change(restarts={host: True})
+            self._fleet[host].restart_daemon(number)
+            self._wait()
+            self._journal.history.change(restarts={host: None})
+
+    def block_port(self) -> None:
+        self._program.set_obstacle(Obstacle.FIREWALL)
+        self._switch.set_blocked(self._fault.number, self._program.instance)
+        self._wait_for_diagnosis(Obstacle.FIREWALL)
+        self._switch.set_blocked(self._fault.number, None)
+        self._program.set_obstacle(None)
+
+    def listen_on_localhost(self) -> None:
+        self._program.stop()
+        self._program.set_obstacle(Obstacle.LOCALHOST)
+        self._program.start("127.0.0.1")
+        self._wait_for_diagnosis(Obstacle.LOCALHOST)
+        self._program.stop()
+        self._program.start()
+        self._program.set_obstacle(None)
 
     def silence_daemons(self) -> None:
         number = self._random.choice([signal.SIGSTOP, signal.SIGKILL, signal.SIGTERM])
@@ -163,5 +211,22 @@ class Injection:
         self._switch.set_link(self._fault.number, None)
         self._journal.note(f"  over: {text}")
 
+    def _wait_for_diagnosis(self, obstacle: Obstacle) -> None:
+        """Until every host shows the cause, or has been asked after the allowance."""
+        problem, due = obstacle.problem(self._fault.service), time.monotonic() + DIAGNOSIS_ALLOWANCE
+        while True:
+            statuses = [Reading(time.monotonic(), name, problem_ids(machine))
+                        for name, machine in self._fleet.items()]
+            self._journal.statuses += statuses
+            if statuses[0].at > due or all(problem in each.items for each in statuses):
+                break
+            time.sleep(1)
+        self._wait()
+
     def _wait(self) -> None:
-        time.sleep(self._fault.seconds)
+        end = time.monotonic() + self._fault.seconds
+        while (now := time.monotonic()) < end:
+            if self._fault.ends_after_page and any(
+                    is_named(self._fault.service, each) for each in self._journal.polls[-1:]):
+                end = min(end, now + PAGED_SECONDS)
+            time.sleep(min(1, end - now))

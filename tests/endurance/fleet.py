@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 import audit
 from callers import Callers
 from daemons import run
-from faults import play_faults
+from faults import Injection, play_overlapping
 from journal import Journal, Reading
 from machine import Machine
 from pager import Pager
@@ -28,7 +28,8 @@ STALL_SECONDS_MIN = 0.3
 def empty_journal(plan: Plan) -> Journal:
     return Journal(History(World(power=dict.fromkeys(plan.hosts, Power.OFF),
                                  daemon_runs=dict.fromkeys(plan.hosts, False),
-                                 health=dict.fromkeys(plan.instances, Health.ENDED))), plan.scraped)
+                                 health=dict.fromkeys(plan.instances, Health.ENDED))),
+                   plan.scraped, plan.faults_overlap)
 
 
 def settle(differences: Callable[[], Iterator[str]]) -> list[str]:
@@ -56,7 +57,8 @@ def note_stalls(journal: Journal) -> None:
 class Fleet:
     """Its threads and processes last until this process ends."""
 
-    def __init__(self, plan: Plan, journal: Journal, folder: pathlib.Path) -> None:
+    def __init__(self, plan: Plan, journal: Journal, folder: pathlib.Path,
+                 daemon_flags: list[str]) -> None:
         self._plan, self._journal, self._folder = plan, journal, folder
         self._switch = Switch(journal.history)
         # A daemon ends with the thread that has started it, and the threads of a pool stay.
@@ -64,7 +66,7 @@ class Fleet:
         token, operator_key = folder / "metrics.token", folder / "operator.key"
         token.write_text(run("keys", "generate")[1])
         operator = run("operator", "new", "--out", operator_key)[1].split()[-1]
-        flags = ["--operator", operator, "--http-metrics-token-file", token]
+        flags = ["--operator", operator, "--http-metrics-token-file", token, *daemon_flags]
         self._by_name = {name: Machine(name, plan, journal, self._switch, folder, flags)
                          for name in plan.hosts}
         self._machines = list(self._by_name.values())
@@ -79,10 +81,10 @@ class Fleet:
             self._pager.start()
             self._writer.start()
             threading.Thread(target=note_stalls, args=[journal], daemon=True).start()
-            play_faults(self._plan, self._by_name, self._switch, journal, self._pool)
+            self._play_faults()
             journal.note("everything is repaired")
             self._writer.end()
-            journal.defects += settle(self._differences)
+            journal.defects += self._audit()
             for machine in self._machines:
                 machine.check_processes()
                 items = map_items(machine) | listed_spare_items(machine)
@@ -96,6 +98,23 @@ class Fleet:
             Callers(self._by_name[name], self._journal)
         differences = settle(self._differences)
         assert not differences, f"before the first fault: {differences}"
+
+    def _play_faults(self) -> None:
+        parts = self._plan, self._by_name, self._switch, self._journal
+        if self._plan.faults_overlap:
+            play_overlapping(*parts, self._pool)
+            return
+        for fault in self._plan.faults:
+            Injection(fault, *parts).play()
+            if differences := self._audit():  # The next fault would not be the only one.
+                self._journal.defects += [f"after fault {fault.number}: {each}"
+                                          for each in differences]
+                return
+
+    def _audit(self) -> list[str]:
+        with self._writer.pause:  # The maps are equal only while nobody writes.
+            self._writer.replace_erased_spare()
+            return settle(self._differences)
 
     def _differences(self) -> Iterator[str]:
         if not self._pager.has_scraped_all():

@@ -62,12 +62,15 @@ class Reading(NamedTuple):
 class Journal:
     history: History
     scraped: tuple[str, ...]
+    faults_overlap: bool
     began: float = 0  # When all callers were served, before the first fault.
     requests: list[Request] = dataclasses.field(default_factory=list)
     polls: list[Poll] = dataclasses.field(default_factory=list)
     writes: list[Write] = dataclasses.field(default_factory=list)
     readings: list[Reading] = dataclasses.field(default_factory=list)
     last_readings: list[Reading] = dataclasses.field(default_factory=list)
+    # The ids of each host's problems, while an instance has an obstacle.
+    statuses: list[Reading] = dataclasses.field(default_factory=list)
     defects: list[str] = dataclasses.field(default_factory=list)
     story: list[tuple[float, str]] = dataclasses.field(default_factory=list)
 

@@ -6,6 +6,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import threading
 import time
 import uuid
 from collections.abc import Callable
@@ -17,11 +18,13 @@ from journal import Journal
 from networks import Namespace
 from plan import Plan
 from program import Program
+from socket_store import WITH_STORED_SOCKETS, SocketStore
 from switch import GOSSIP_PORT, Switch, address_of, inside
 from truth import PORTS, Health, Power
 from watches import CONNECTION_ERRORS
 
 DNS_PORT = 8600
+RESTART_SECONDS = 0.1  # RestartSec of the shipped unit.
 WEB_FILE = f"""name = "web"
 port = {PORTS["web"]}
 checks = [{{ type = "http", target = "/health/web" }}]
@@ -66,6 +69,11 @@ class Machine:
         self.daemon.variables = {**self._clock.variables, "CLOCK_BOOT_FILE": f"{self.folder}/boot"}
         self._variables = {**self.daemon.variables, "GRAPEVINE_OVERLAY": "demo",
                            "GRAPEVINE_URL": f"unix:{self.daemon.state}/api.sock"}
+        self._sockets = SocketStore(f"{self.folder}/notify")
+        self.daemon.variables |= self._sockets.variables
+        if self._has_callers:
+            (self.folder / "render.log").touch()
+            threading.Thread(target=self._follow_renderer, daemon=True).start()
 
     @property
     def is_on(self) -> bool:
@@ -94,15 +102,23 @@ class Machine:
 
     def start_daemon(self) -> None:
         is_new = not self.daemon.state.exists()
+        self._journal.history.change(renderer_waits={self.name: True})
         self.daemon.start()
         self._record_daemon("has started", runs=True)
         if is_new and "db" in self.programs:
             self.insist("service", "register", "db", *self.programs["db"].flags())
 
     def end_daemon(self, number: signal.Signals) -> None:
-        self.check_processes()
-        self._record_daemon(f"gets {number.name}", runs=False)
-        self.daemon.stop(number)
+        self._sockets.clear()
+        self._stop_daemon(number)
+
+    def restart_daemon(self, number: signal.Signals) -> None:
+        """As under the shipped unit."""
+        self._stop_daemon(number)
+        time.sleep(RESTART_SECONDS)
+        self.daemon.prefix = [*WITH_STORED_SOCKETS, *self.namespace.enter]
+        self.start_daemon()
+        self.daemon.prefix = self.namespace.enter
 
     def pause_daemon(self) -> None:
         self._record_daemon("hangs", runs=False)
@@ -186,6 +202,19 @@ class Machine:
             program.set_health(Health.WORKING)
         self.resume_daemon()
         self.set_power(Power.ON)
+
+    def _stop_daemon(self, number: signal.Signals) -> None:
+        self.check_processes()
+        self._record_daemon(f"gets {number.name}", runs=False)
+        self.daemon.stop(number)
+
+    def _follow_renderer(self) -> None:
+        """Only its log shows that a renderer has read lists that have not changed."""
+        with open(self.folder / "render.log") as log:
+            while True:
+                time.sleep(0.1)
+                if "the view has settled" in log.read():
+                    self._journal.history.change(renderer_waits={self.name: None})
 
     def _end_renderer(self, number: signal.Signals) -> None:
         if self.renderer:

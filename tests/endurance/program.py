@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from daemons import BINARY, PATIENCE
 from journal import Journal
-from truth import NEEDS, PORTS, WRAPPED_SERVICE, Drain, Health, Instance
+from truth import NEEDS, PORTS, WRAPPED_SERVICE, Drain, Health, Instance, Obstacle
 
 SERVER = (sys.executable, "-IS", pathlib.Path(__file__).with_name("server.py"))
 SIGNALS = {Health.WORKING: (signal.SIGUSR2, signal.SIGCONT), Health.SICK: (signal.SIGUSR1,),
@@ -25,15 +25,16 @@ class Program:
         self.instance, self._journal, self._spawn = instance, journal, spawn
         self._server = -1  # A descriptor of the server's process.
 
-    def start(self) -> None:
+    def start(self, address: str = "") -> None:
         name = self.instance.service
         wrapper = (BINARY, "service", "run", name, *self.flags(), "--")
-        self._launch(*(wrapper if name == WRAPPED_SERVICE else ()), *SERVER, name)
+        self._launch(*(wrapper if name == WRAPPED_SERVICE else ()), *SERVER, name, PORTS[name],
+                     address)
         self._record(Health.WORKING)
 
     def start_foreign(self) -> None:
         """Gives the port to another program, until `kill`."""
-        self._launch(*SERVER, "foreign")
+        self._launch(*SERVER, "foreign", PORTS[self.instance.service])
         self._note("another program has its port")
 
     def flags(self) -> tuple[object, ...]:
@@ -49,6 +50,10 @@ class Program:
         self._journal.history.change(drains={self.instance: drain})
         self._note("not drained" if drain is None else
                    "its drain is confirmed" if drain.is_confirmed else "it may be drained")
+
+    def set_obstacle(self, obstacle: Obstacle | None) -> None:
+        self._journal.history.change(obstacles={self.instance: obstacle})
+        self._note(f"obstacle: {obstacle.name.lower() if obstacle else 'none'}")
 
     def crash(self) -> None:
         self.set_health(Health.ENDED)
@@ -72,7 +77,7 @@ class Program:
         self._reap()
 
     def _launch(self, *command: object) -> None:
-        self.process = self._spawn(self.instance.service, *command, PORTS[self.instance.service])
+        self.process = self._spawn(self.instance.service, *command)
         assert self.process.stdout
         self._wait_for(self.process.stdout.fileno(), "start")
         self._server = os.pidfd_open(int(self.process.stdout.readline()))

@@ -1,8 +1,9 @@
 """The scores `harmed` and `misrouted`, by the rules of tests/judge.md."""
 
 import collections
+import itertools
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from journal import Journal, Outcome, Point, Request, Way
 from truth import WRAPPED_SERVICE, Health, Instance, World
@@ -12,14 +13,26 @@ FAULT_ALLOWANCE = 3
 HTTP_CHECK_ALLOWANCE = 7
 END_ALLOWANCE = 1
 LISTED_ALLOWANCE = 45
+# The bounds for wrong answers while faults overlap.
+WRONG_SECONDS_MAX = 5
+REQUESTS_PER_FAILURE_MIN = 1000
+# How long a renderer may wait for a new daemon, by docs/reference/render.md.
+RENDERER_WAIT_SECONDS_MAX = 10
 # A fault is recorded when it has taken effect, so a request can fail this long before the record.
 RECORDING_SECONDS = 0.25
 
 
 def judge_requests(journal: Journal) -> Iterator[Point]:
     judge = RequestJudge(journal)
-    for request in journal.requests:
-        if request.began >= journal.began and (name := judge.verdict(request)):
+    verdicts = {each: judge.verdict(each) for each in journal.requests
+                if each.began >= journal.began}
+    harmed = {each for each, name in verdicts.items() if name == "harmed"}
+    if journal.faults_overlap and len(harmed) * REQUESTS_PER_FAILURE_MIN <= len(verdicts):
+        lasting = {each for spell in judge.wrong_spells(verdicts) for each in spell
+                   if spell[-1].began - spell[0].began > WRONG_SECONDS_MAX}
+        verdicts.update(dict.fromkeys(harmed - lasting, "brief"))
+    for request, name in verdicts.items():
+        if name:
             yield Point(name, request.began, describe(request))
 
 
@@ -35,7 +48,7 @@ def describe(request: Request) -> str:
 
 class RequestJudge:
     def __init__(self, journal: Journal) -> None:
-        self._history = journal.history
+        self._history, self._faults_overlap = journal.history, journal.faults_overlap
         # Only DNS shows what a daemon says at a given moment, because the other lists may be old.
         self._answers: dict[str, list[Request]] = collections.defaultdict(list)
         self._refusals: dict[str, list[float]] = collections.defaultdict(list)  # By host.
@@ -61,10 +74,32 @@ class RequestJudge:
         is_informed = self._is_informed(request)
         if request.outcome is Outcome.FOREIGN:
             return "misrouted" if is_informed else "untold"
+        if self._history.ever(lambda world: world.bars(request.host, target),
+                              request.began, request.ended):
+            return "blocked"
         alternatives = self._alternatives(request)
         if not alternatives:
             return None
         return self._judge_failure(request, alternatives) if is_informed else "untold"
+
+    def wrong_spells(self, requests: Iterable[Request]) -> Iterator[list[Request]]:
+        """Requests of one caller in a row, which had a wrong list from a running daemon."""
+        by_caller = collections.defaultdict(list)
+        for each in sorted(requests, key=lambda request: request.began):
+            by_caller[each.host, each.service, each.way].append(each)
+        for own in by_caller.values():
+            for is_wrong, spell in itertools.groupby(own, self._has_wrong_list):
+                if is_wrong:
+                    yield list(spell)
+
+    def _has_wrong_list(self, request: Request) -> bool:
+        """A list is wrong also when the caller happens to choose a good instance from it."""
+        world = self._history.at(request.began)
+        broken = [request._replace(target=host, outcome=Outcome.FAILED)
+                  for host in request.listed or ()
+                  if world.health.get(Instance(host, request.service)) is not Health.WORKING
+                  or not world.reaches(request.host, host)]
+        return world.daemon_runs[request.host] and "harmed" in map(self.verdict, [request, *broken])
 
     def _judge_empty_list(self, request: Request) -> str | None:
         is_informed = self._is_informed(request)
@@ -79,15 +114,28 @@ class RequestJudge:
         return self._judge_failure(request, alternatives)
 
     def _judge_failure(self, request: Request, alternatives: dict[Instance, float]) -> str:
-        is_provable = any(self._is_heard_since_return(request.host, each.host, request.began)
-                          for each in alternatives)
-        return "harmed" if is_provable else "rebooted"
+        if self._faults_overlap and not any(
+                self._is_reported(request, each) for each in alternatives):
+            return "unreported"
+        return "harmed"
+
+    def _is_reported(self, request: Request, instance: Instance) -> bool:
+        """Whether it has worked while its daemon was heard, since it ended or was out of reach."""
+        returned = self._history.since(
+            lambda world: (world.health[instance] is Health.ENDED,
+                           world.reaches(request.host, instance.host)), request.began)
+        return self._history.ever(
+            lambda world: (world.health[instance] is Health.WORKING
+                           and world.hears(request.host, instance.host)), returned, request.began)
 
     def _is_informed(self, request: Request) -> bool:
-        """Whether the caller's daemon runs, and gave its first answer at least 3 s ago."""
+        """Whether the caller's daemon runs, and gave it a first answer at least 3 s ago."""
         def runs(world: World) -> bool:
             return world.daemon_runs[request.host]
 
+        if self._history.ever(lambda world: world.restarts.get(request.host),
+                              request.began, request.ended):
+            return True  # With the shipped unit, a restart excuses nothing.
         if not self._history.always(runs, request.began, request.ended):
             return False
         started, due = self._history.since(runs, request.began), request.began - FAULT_ALLOWANCE
@@ -95,6 +143,8 @@ class RequestJudge:
         if request.way is Way.TEMPLATE and any(
                 due < at <= request.began for at in self._refusals[request.host]):
             return False
+        if request.way is Way.TEMPLATE and self._history.at(due).renderer_waits.get(request.host):
+            due -= RENDERER_WAIT_SECONDS_MAX
         return any(each.host == request.host and started <= each.began <= due
                    for each in self._answers[request.service])
 
@@ -145,7 +195,8 @@ class RequestJudge:
         found = {}
         for instance in self._history.now.instances(request.service):
             def is_usable(world: World) -> bool:
-                return world.serves(instance) and world.reaches(request.host, instance.host)
+                return (world.serves(instance) and world.reaches(request.host, instance.host)
+                        and not world.bars(request.host, instance))
 
             if (self._history.always(is_usable, request.began, request.ended)
                     and not self._has_path_changed(request, instance.host)):
@@ -160,8 +211,13 @@ class RequestJudge:
         def is_heard(world: World) -> bool:
             return world.hears(request.host, instance.host)
 
+        def stays_listed(world: World) -> bool:
+            # Otherwise an instance that flaps would never work long enough to count as listed.
+            is_sick_alone = not self._faults_overlap and world.health[instance] is Health.SICK
+            return world.serves(instance) or is_sick_alone
+
         begin = self._history.since(
-            lambda world: (world.serves(instance), world.disk_losses.get(request.host)),
+            lambda world: (stays_listed(world), world.disk_losses.get(request.host)),
             request.began)
         listings = [each for each in self._answers[request.service]
                     if each.began >= begin and instance.host in (each.listed or ())]

@@ -6,7 +6,7 @@ import unittest
 from journal import Alert, Journal, Outcome, Poll, Reading, Request, Way, Write
 from plan import KINDS, Plan
 from scorecard import Scorecard
-from truth import Damage, Drain, Health, History, Instance, LinkFault, Power, World
+from truth import Damage, Drain, Health, History, Instance, LinkFault, Obstacle, Power, World
 
 HOSTS = ("caller", "one", "two")
 WEB_ONE, WEB_TWO = Instance("one", "web"), Instance("two", "web")
@@ -22,7 +22,7 @@ class Case(unittest.TestCase):
         self.history = History(World(
             dict.fromkeys(HOSTS, Power.ON), dict.fromkeys(HOSTS, True),
             dict.fromkeys([WEB_ONE, WEB_TWO, API_ONE, API_TWO, DB], Health.WORKING)))
-        self.journal = Journal(self.history, scraped=("two",))
+        self.journal = Journal(self.history, scraped=("two",), faults_overlap=False)
         for instance in self.history.now.health:
             self.call(0, instance, Outcome.SERVED)
 
@@ -94,11 +94,56 @@ class Requests(Case):
         self.find(30, (), Way.SESSION)
         self.expect(untold=1, harmed=1)
 
-    def test_a_machine_that_returns_without_its_daemon_is_counted_apart(self) -> None:
-        self.history.change(10, power={"one": Power.OFF}, daemon_runs={"one": False})
-        self.history.change(20, power={"one": Power.ON})
-        self.find(30, ())
-        self.expect(rebooted=1)
+    def test_a_restart_under_the_shipped_unit_excuses_nothing(self) -> None:
+        self.history.change(10, daemon_runs={"caller": False}, restarts={"caller": True})
+        self.call(10.1, DB, Outcome.SERVED)
+        self.expect()
+        self.find(10.2, None)
+        self.expect(harmed=1)
+
+    def test_a_flapping_instance_is_owed_three_seconds_after_each_recovery(self) -> None:
+        self.history.change(10, health={DB: Health.SICK})
+        self.history.change(14, health={DB: Health.WORKING})
+        self.find(16.9, ())
+        self.expect()
+        self.find(17.1, ())
+        self.expect(harmed=1)
+
+    def test_an_obstacle_excuses_only_requests_to_its_instance(self) -> None:
+        self.history.change(10, obstacles={WEB_ONE: Obstacle.FIREWALL, API_ONE: Obstacle.LOCALHOST})
+        self.history.change(30, obstacles={WEB_ONE: None})
+        self.call(20, WEB_ONE)
+        self.call(20, API_ONE)
+        self.expect(blocked=2)
+        self.find(20, ())
+        self.call(31, WEB_ONE)
+        self.expect(blocked=2, harmed=2)
+
+    def test_an_instance_on_localhost_is_not_owed(self) -> None:
+        self.history.change(10, obstacles={DB: Obstacle.LOCALHOST})
+        self.find(9, ())
+        self.find(11, ())
+        self.expect(harmed=1)
+
+    def start_daemon_before_its_renderer(self) -> None:
+        self.history.change(10, daemon_runs={"caller": False}, renderer_waits={"caller": True})
+        self.history.change(20, daemon_runs={"caller": True})
+        self.call(20, DB, Outcome.SERVED)
+
+    def test_a_template_counts_from_the_first_answer_to_its_renderer(self) -> None:
+        self.start_daemon_before_its_renderer()
+        self.history.change(25, renderer_waits={"caller": None})
+        self.find(27.9, None, Way.TEMPLATE)
+        self.expect(untold=1)
+        self.find(27.9, None, Way.SESSION)
+        self.find(28.1, None, Way.TEMPLATE)
+        self.expect(untold=1, harmed=2)
+
+    def test_a_renderer_may_not_wait_for_ever(self) -> None:
+        self.start_daemon_before_its_renderer()
+        self.find(32.9, None, Way.TEMPLATE)
+        self.find(33.1, None, Way.TEMPLATE)
+        self.expect(untold=1, harmed=1)
 
     def test_a_request_to_another_program_is_misrouted(self) -> None:
         self.history.change(10, health={DB: Health.ENDED})
@@ -119,6 +164,83 @@ class Requests(Case):
         card = Scorecard(self.journal)
         self.assertTrue(card.is_bad)
         self.assertIn("HARMED  caller: a request for db", list(card.explanation())[1])
+
+
+class OverlappingRequests(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.journal.faults_overlap = True
+
+    def fill_to(self, count: int) -> None:
+        for number in range(len(self.journal.requests), count):
+            self.call(1000 + number, API_TWO, Outcome.SERVED, Way.SESSION)
+
+    def test_wrong_answers_may_fail_one_request_in_a_thousand(self) -> None:
+        self.find(10, ())
+        self.fill_to(999)
+        self.expect(harmed=1)
+        self.fill_to(1000)
+        self.expect(brief=1)
+        card = Scorecard(self.journal)
+        self.assertFalse(card.is_bad)
+        self.assertIn("brief 1", card.summary()[1])
+        self.assertIn("excused as brief:  caller: a request for db", next(card.explanation()))
+        self.journal.faults_overlap = False
+        self.expect(harmed=1)
+
+    def test_a_wrong_answer_may_last_five_seconds(self) -> None:
+        self.fill_to(3000)
+        self.find(10, ())
+        self.find(15, ())
+        self.expect(brief=2)
+        self.find(15.1, ())
+        self.expect(harmed=3)
+        self.call(12, DB, Outcome.SERVED)
+        self.expect(brief=3)
+
+    def test_a_lucky_choice_does_not_end_a_wrong_answer(self) -> None:
+        self.fill_to(1000)
+        self.history.change(10, power={"one": Power.OFF})
+        self.call(20, WEB_ONE)
+        self.expect(brief=1)
+        self.journal.requests.append(
+            Request(26, 26, "caller", "web", Way.DNS, ("one", "two"), "two", Outcome.SERVED))
+        self.expect(harmed=1)
+
+    def test_the_five_seconds_count_only_while_the_daemon_runs(self) -> None:
+        self.fill_to(2000)
+        self.call(9, DB, Outcome.SERVED)
+        self.find(10, (), Way.SESSION)
+        self.find(20, (), Way.SESSION)
+        self.expect(harmed=2)
+        self.history.change(11, daemon_runs={"caller": False})
+        self.expect(brief=2)
+
+    def test_no_misrouted_request_is_brief(self) -> None:
+        self.fill_to(3000)
+        self.history.change(10, health={DB: Health.ENDED}, drains={WEB_ONE: Drain(True)})
+        self.call(20, DB, Outcome.FOREIGN)
+        self.call(20, WEB_ONE, Outcome.SERVED)
+        self.expect(misrouted=2)
+
+    def expect_owed_after_a_report(self) -> None:
+        self.find(30, ())
+        self.expect(unreported=1)
+        self.history.change(40, daemon_runs={"one": True})
+        self.history.change(50, daemon_runs={"one": False})
+        self.find(60, ())
+        self.expect(unreported=1, harmed=1)
+
+    def test_an_instance_that_was_out_of_reach_is_owed_after_a_report(self) -> None:
+        self.history.change(10, power={"one": Power.OFF}, daemon_runs={"one": False})
+        self.history.change(20, power={"one": Power.ON})
+        self.expect_owed_after_a_report()
+
+    def test_an_instance_that_has_ended_is_owed_after_a_report(self) -> None:
+        self.history.change(10, health={DB: Health.ENDED}, daemon_runs={"one": False})
+        self.history.change(20, health={DB: Health.WORKING})
+        self.call(21, DB, Outcome.SERVED)
+        self.expect_owed_after_a_report()
 
 
 class Alerts(Case):
@@ -182,6 +304,64 @@ class Alerts(Case):
             self.poll_until(end + 10, DB_DOWN)
         self.expect(needless=1)
 
+    def test_status_must_show_an_obstacle_within_90_seconds(self) -> None:
+        self.history.change(10, obstacles={DB: Obstacle.FIREWALL, WEB_ONE: Obstacle.LOCALHOST})
+        shown = frozenset(["condition:port_unreachable:db", "condition:service_on_loopback:web"])
+        self.journal.statuses += [Reading(99.9, "two", NOTHING), Reading(100.1, "two", shown)]
+        self.expect()
+        self.journal.statuses.append(Reading(100.1, "one", frozenset(["failing:web"])))
+        self.expect(missed=2)
+
+    def interrupt(self, host: str, at: int) -> None:
+        self.history.change(at, daemon_runs={host: False})
+        self.history.change(at + 1, daemon_runs={host: True})
+
+    def test_under_overlapping_faults_a_page_needs_a_steady_scraped_daemon(self) -> None:
+        self.journal.faults_overlap = True
+        self.break_db()
+        self.interrupt("two", 50)
+        self.poll_until(230)
+        self.expect(unwatched=40)
+        self.poll_until(235)
+        self.expect(unwatched=40, missed=5)
+        self.journal.scraped = ("one", "two")
+        self.expect(missed=45)
+
+    def test_a_page_needs_a_steady_witness(self) -> None:
+        self.journal.faults_overlap = True
+        self.break_db()
+        self.poll_until(200)
+        self.expect(missed=10)
+        self.interrupt("caller", 50)
+        self.find(55, ())
+        self.expect()
+
+    def page_twice(self) -> None:
+        self.journal.faults_overlap = True
+        self.find(60, ())
+        for end in (70, 100):
+            self.poll_until(end)
+            self.poll_until(end + 10, DB_DOWN)
+
+    def test_under_overlapping_faults_a_page_may_repeat_after_its_witness_was_away(self) -> None:
+        self.history.change(10, links={1: LinkFault(Damage.CUT, ("caller",), ("one",))})
+        self.page_twice()
+        self.interrupt("one", 72)
+        self.expect(needless=1)
+        self.interrupt("caller", 75)
+        self.expect(repeated=1)
+        self.journal.faults_overlap = False
+        self.expect(needless=1)
+
+    def test_each_scraped_daemon_is_a_witness_of_a_crash(self) -> None:
+        self.journal.scraped = ("caller", "two")
+        self.history.change(0, health={DB: Health.ENDED})
+        self.page_twice()
+        self.interrupt("caller", 72)
+        self.expect(needless=1)
+        self.interrupt("two", 75)
+        self.expect(repeated=1)
+
 
 class Writes(Case):
     def end_with(self, items: frozenset[str]) -> None:
@@ -226,10 +406,18 @@ class Plans(unittest.TestCase):
         self.assertEqual(Plan(1, 300).faults, Plan(1, 300).faults)
 
     def test_every_kind_of_fault_begins_during_another_fault(self) -> None:
-        kinds = {later.kind for seed in range(20)
+        kinds = {later.kind for seed in range(0, 40, 2)
                  for earlier, later in itertools.pairwise(Plan(seed, 300).faults)
                  if later.at < earlier.at + earlier.seconds}
         self.assertEqual(kinds, set(KINDS))
+
+    def test_an_odd_seed_has_the_everyday_faults_each_on_one_host(self) -> None:
+        for seed in range(1, 40, 2):
+            plan = Plan(seed, 300)
+            self.assertFalse(plan.faults_overlap)
+            self.assertLess({"flap", "restart_callers", "block_port", "listen_on_localhost"},
+                            {each.kind for each in plan.faults})
+            self.assertEqual({len(each.hosts) for each in plan.faults}, {1})
 
 
 if __name__ == "__main__":

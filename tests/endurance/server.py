@@ -1,4 +1,4 @@
-"""A web server that answers with its name: server.py NAME PORT.
+"""A web server that answers with its name: server.py NAME PORT [ADDRESS].
 
 It prints its process id when it listens. `/health/NAME` is its check. From SIGUSR1 to SIGUSR2 it
 answers with 503.
@@ -11,11 +11,11 @@ import socket
 import sys
 
 
-def serve(name: str, port: int) -> None:
+def serve(name: str, port: int, address: str = "") -> None:
     statuses = [200]
     signal.signal(signal.SIGUSR1, lambda *_: statuses.append(503))
     signal.signal(signal.SIGUSR2, lambda *_: statuses.append(200))
-    listener = socket.create_server(("", port), backlog=4096)
+    listener = socket.create_server((address, port), backlog=4096)
     print(os.getpid(), flush=True)
     # A client behind a broken link never sends its request, and must not delay the others.
     sockets = [listener]
@@ -36,4 +36,4 @@ def serve(name: str, port: int) -> None:
 
 
 if __name__ == "__main__":
-    serve(sys.argv[1], int(sys.argv[2]))
+    serve(sys.argv[1], int(sys.argv[2]), *sys.argv[3:])

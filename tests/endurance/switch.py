@@ -7,7 +7,7 @@ import threading
 from collections.abc import Iterable, Iterator
 
 from networks import Namespace, Network
-from truth import Damage, History, LinkFault, Power
+from truth import PORTS, Damage, History, Instance, LinkFault, Power
 
 PREFIX = "192.0.2."
 GOSSIP_PORT = 9471
@@ -66,6 +66,10 @@ class Switch(Network):
     def set_link(self, number: int, fault: LinkFault | None) -> None:
         self._apply(number, drop_rules(fault) if fault else [])
         self._history.change(links={number: fault})
+
+    def set_blocked(self, number: int, instance: Instance | None) -> None:
+        self._apply(number, [f"ip daddr {address_of(instance.host)} "
+                             f"tcp dport {PORTS[instance.service]}"] if instance else [])
 
     def set_power(self, host: str, power: Power) -> None:
         rules = [f"ip {end} {address_of(host)}" for end in ("saddr", "daddr")]

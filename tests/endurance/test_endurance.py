@@ -1,5 +1,6 @@
-"""Real daemons keep data, route requests and page as promised while random faults overlap.
+"""Real daemons keep data, route requests and page as promised under random faults.
 
+The faults of an even seed overlap, and those of an odd seed happen one at a time.
 tests/judge.md explains the scores. A seed repeats the faults, but not their exact timing.
 It takes root. A bad run keeps its folder, with the logs and the journal.
 """
@@ -28,7 +29,7 @@ from scorecard import Scorecard
 
 MEMORY = "/dev/shm"  # A busy disk can stall for longer than the allowances.
 JOURNAL = "journal.pickle"
-OVERTIME_SECONDS_MAX = 600  # For the start, the last repairs and the audit.
+OVERTIME_SECONDS_MAX = 600  # For the start, the repairs and the audits.
 SKIPPED = 77
 
 
@@ -37,7 +38,9 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("seeds", nargs="*", type=int, default=[first, first + 1],
                         help="they run at the same time; by default two new ones")
-    parser.add_argument("--seconds", type=int, default=350, help="how long faults happen")
+    parser.add_argument("--seconds", type=int, default=350, help="how long faults overlap")
+    parser.add_argument("--no-reserve", action="store_true",
+                        help="switch the reserve off, with which the test must fail")
     parser.add_argument("--faults", nargs="+", type=int, metavar="NUMBER", help="only these")
     parser.add_argument("--keep", action="store_true", help="keep the folder of a good run too")
     parser.add_argument("--score", type=pathlib.Path, metavar="FOLDER",
@@ -61,9 +64,11 @@ def observe(options: argparse.Namespace) -> NoReturn:
 
     os.umask(0o077)
     threading.excepthook = lambda _: end(traceback.format_exc())
-    threading.Timer(plan.seconds + OVERTIME_SECONDS_MAX, end, ["the run does not end"]).start()
+    seconds = plan.seconds if plan.faults_overlap else sum(each.seconds for each in plan.faults)
+    threading.Timer(seconds + OVERTIME_SECONDS_MAX, end, ["the run does not end"]).start()
     try:
-        fleet = Fleet(plan, journal, options.inside)
+        fleet = Fleet(plan, journal, options.inside,
+                      ["--reserve-time", "0s"] if options.no_reserve else [])
         fleet.run()
     except (Exception, SystemExit):
         end(traceback.format_exc())
@@ -81,6 +86,8 @@ class Run:
         self._words = [sys.argv[0], str(seed), "--seconds", str(options.seconds)]
         if options.faults:
             self._words += ["--faults", *map(str, options.faults)]
+        if options.no_reserve:
+            self._words.append("--no-reserve")
         self._process = subprocess.Popen(
             ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable,
              "-B", *self._words, f"--inside={self._folder}"], preexec_fn=end_with_parent)

@@ -33,6 +33,15 @@ class Health(enum.Enum):
     ENDED = enum.auto()
 
 
+class Obstacle(enum.Enum):
+    """Keeps callers from a working program. The value is the condition that status must show."""
+    FIREWALL = "port_unreachable"
+    LOCALHOST = "service_on_loopback"
+
+    def problem(self, service: str) -> str:
+        return f"condition:{self.value}:{service}"
+
+
 class Drain(NamedTuple):
     is_confirmed: bool = False
     warned_of: frozenset[str] = frozenset()
@@ -65,12 +74,22 @@ class World:
     clock_errors: Mapping[str, int] = dataclasses.field(default_factory=dict)
     # Changes when a state folder is emptied, or restored from a backup.
     disk_losses: Mapping[str, int] = dataclasses.field(default_factory=dict)
+    obstacles: Mapping[Instance, Obstacle] = dataclasses.field(default_factory=dict)
+    # The daemon restarts as under the shipped unit, or has just done so.
+    restarts: Mapping[str, bool] = dataclasses.field(default_factory=dict)
+    # The renderer has not read its lists since the daemon's process started.
+    renderer_waits: Mapping[str, bool] = dataclasses.field(default_factory=dict)
 
     def instances(self, service: str) -> list[Instance]:
         return [each for each in self.health if each.service == service]
 
     def serves(self, instance: Instance) -> bool:
         return self.health[instance] is Health.WORKING and instance not in self.drains
+
+    def bars(self, caller: str, instance: Instance) -> bool:
+        obstacle = self.obstacles.get(instance)
+        return (obstacle is Obstacle.LOCALHOST
+                or obstacle is Obstacle.FIREWALL and caller != instance.host)
 
     def damages(self, one: str, other: str) -> set[Damage]:
         return {each.damage for each in self.links.values() if each.separates(one, other)}
@@ -90,7 +109,7 @@ class World:
 
     def has_fault(self) -> bool:
         return bool(self.links or self.clock_errors or not all(self.daemon_runs.values())
-                    or not all(map(self.serves, self.health)))
+                    or self.obstacles or not all(map(self.serves, self.health)))
 
 
 Fact = Callable[[World], object]

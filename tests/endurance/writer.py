@@ -66,6 +66,7 @@ class Writer(threading.Thread):
         self._bits = itertools.count(step=2)
         self._removed: set[str] = set()
         self._is_ending = threading.Event()
+        self.pause = threading.Lock()  # Nothing is written while another thread holds it.
 
     def run(self) -> None:
         weights = {self._put: 6, self._overwrite: 3, self._delete_value: 3, self._increment: 4,
@@ -75,7 +76,7 @@ class Writer(threading.Thread):
             machine = self._random.choice(self._machines)
             write, = self._random.choices(list(weights), list(weights.values()))
             if machine.daemon_runs:
-                with contextlib.suppress(*CONNECTION_ERRORS):
+                with self.pause, contextlib.suppress(*CONNECTION_ERRORS):
                     self._journal.readings.append(
                         Reading(time.monotonic(), machine.name, map_items(machine)))
                     write(machine)
@@ -83,6 +84,11 @@ class Writer(threading.Thread):
     def end(self) -> None:
         self._is_ending.set()
         self.join()
+
+    def replace_erased_spare(self) -> None:
+        """Status rightly misses a service whose last registration was in a lost state folder."""
+        if self._journal.history.now.disk_losses:
+            self._register(self._machines[0])
 
     def _put(self, machine: Machine) -> None:
         key = f"value.{next(self._numbers)}"
