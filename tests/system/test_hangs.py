@@ -90,12 +90,13 @@ class Hangs(test_checks.ChecksTest):
             self.assertTrue(until(lambda: self.result(name)[0] == "passing"), name)
 
     def test_seeds_and_samples_stop_neither_the_api_nor_a_restart(self) -> None:
-        self.start("--sample", f"hung=exec:{self.mount}/sample", "--sample-timeout", "300ms",
-                   "--sample-interval", "1s", "--key", KEY)
-        config = self.daemon.folder / "grapevine.toml"
-        config.write_text(f'[overlay.demo]\nseeds_command = ["{self.mount}/seeds"]\n')
-        config.chmod(0o600)
         with dead_mount(self.mount) as hanging:
+            # Only now: after a start that finds no program, the daemon itself looks for the file.
+            self.start("--sample", f"hung=exec:{self.mount}/sample", "--sample-timeout", "300ms",
+                       "--sample-interval", "1s", "--key", KEY)
+            config = self.daemon.folder / "grapevine.toml"
+            config.write_text(f'[overlay.demo]\nseeds_command = ["{self.mount}/seeds"]\n')
+            config.chmod(0o600)
             self.assertEqual(self.daemon.run("reload")[0], 0)
             self.assertTrue(until(lambda: len(hanging) == 2))
             self.assertEqual(self.daemon.run("reload")[0], 0)  # It kills the command.
