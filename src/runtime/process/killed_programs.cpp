@@ -26,7 +26,7 @@ bool lives_in_group(pid_t pid, pid_t group) {
     return false;
 }
 
-/// 0 if there is none, or no /proc.
+/// Returns a living process of the group. Returns 0 if it has none, or if /proc cannot be read.
 pid_t find_survivor(pid_t group) {
     std::error_code failure;
     for (std::filesystem::directory_iterator at("/proc", failure), end; !failure && at != end;
