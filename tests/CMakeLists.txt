@@ -39,55 +39,9 @@ foreach(flows Attach Subscribe Exit MemberEvents Publish Gossip Subscriptions Fo
   set_tests_properties(conformance/gossiperl/${flows} PROPERTIES LABELS soak PROCESSORS 2)
 endforeach()
 
-# System tests drive real daemons: each tests/system/*_test.cpp in one program, and each
-# tests/system/*.py that is a program itself (ends in `if __name__ == "__main__":`); other Python
-# files there are their modules. GRAPEVINE_BINARY names the program under test.
-if(TARGET grapevine)
-  if(NOT GRAPEVINE_SANITIZE)
-    file(GLOB system_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*_test.cpp)
-    grapevine_test(test_system PREFIX system SOURCES ${system_sources} LINKS gv_cli LABELS system
-      PROPERTIES ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine)
-  endif()
-  file(GLOB system_scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*.py)
-  # These try large sizes, many faults or earlier releases with features that shorter tests cover.
-  # They run in `./dev test scenarios`.
-  set(scenarios admission build_your_own changes compatibility crowded_history datacenters dead_disk
-      evidence flood formats grammar guides_keep_the_cluster kill9 maelstrom migration package
-      power_cut render_examples requests restarts sizes slips small_machines state_bulk thin_uplink)
-  list(TRANSFORM scenarios PREPEND test_)
-  foreach(script ${system_scripts})
-    file(STRINGS ${script} main REGEX "^if __name__ == .__main__.:")
-    cmake_path(GET script STEM name)
-    # A daemon with sanitizers is slower, so skip the tests that depend on timing.
-    if(NOT main OR GRAPEVINE_SANITIZE AND
-       NOT name MATCHES "^test_(changes|consul|kill9|overlay|state|subscribers|summaries)$")
-      continue()
-    endif()
-    set(when)
-    set(labels system)
-    if(name IN_LIST scenarios)
-      list(APPEND labels scenario)
-    endif()
-    if(name MATCHES "^test_(mixture|upgrade)$")
-      # These take minutes, or need a released program, which takes minutes to build.
-      set(when CONFIGURATIONS soak)
-      set(labels soak)
-    endif()
-    if(name MATCHES "^test_(formats|kill9|power_cut)$")
-      list(APPEND labels soak)
-    endif()
-    # Daemons mostly wait, so tests run in parallel, except those that check timing.
-    set(alone FALSE)
-    if(name MATCHES "^test_(answers|config|demo|flood|keys|upgrade)$")
-      set(alone TRUE)
-    endif()
-    add_test(NAME system/${name} COMMAND python3 ${script} ${when})
-    set_tests_properties(system/${name} PROPERTIES LABELS "${labels}" RUN_SERIAL ${alone} ENVIRONMENT
-      "GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine;PYTHONDONTWRITEBYTECODE=1"
-      SKIP_RETURN_CODE 77)
-    # The longest begin first.
-    if(name MATCHES "^test_(clients|gossiperl|lifecycle|render|small_machines|xds)$")
-      set_tests_properties(system/${name} PROPERTIES COST 100)
-    endif()
-  endforeach()
+# The system tests in C++. pytest runs those in Python.
+if(TARGET grapevine AND NOT GRAPEVINE_SANITIZE)
+  file(GLOB system_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*_test.cpp)
+  grapevine_test(test_system PREFIX system SOURCES ${system_sources} LINKS gv_cli LABELS system
+    PROPERTIES ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine)
 endif()

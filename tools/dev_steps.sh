@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Part of ./dev: runs steps, each into its own log, and sums up.
 #
-# A step NAME is the function step_NAME. It calls run_logged, run_ctest, skip_step and note_step.
+# A step NAME is the function step_NAME. It calls run_logged, run_ctest, run_pytest, skip_step and
+# note_step.
 
 LOG_FOLDER=build/log
 STEPS_FAILED=0
@@ -41,16 +42,18 @@ run_logged() {
     "$@" || exit 1
 }
 
-# Runs ctest and ends the step with its verdict; what it counts goes into the sum. No test found is
-# a failure: a claim that nobody makes does not hold. CTEST_SECONDS limits one test.
+# Runs ctest; what it counts goes into the sum, and a failure ends the step. No test found is a
+# failure: a claim that nobody makes does not hold. CTEST_SECONDS limits one test.
 run_ctest() {
-    local code=0
-    local command=(ctest "$@" --output-on-failure --timeout "${CTEST_SECONDS:-300}"
-        --no-tests=error)
-    printf '%q ' "${command[@]}" >"$LOG_FOLDER/$STEP.command"
-    printf '\n+ %s\n' "$(cat "$LOG_FOLDER/$STEP.command")"
-    "${command[@]}" | tee "$LOG_FOLDER/$STEP.ctest" || code=1
-    exit "$code"
+    run_logged ctest "$@" --output-on-failure --timeout "${CTEST_SECONDS:-300}" --no-tests=error
+}
+
+# The same for pytest. With AS_ROOT set, a user runs it as the root of a user namespace, if the
+# kernel allows that; otherwise the tests that need root are skipped.
+run_pytest() {
+    local as_root=(unshare --map-root-user --net --mount)
+    { [[ -n ${AS_ROOT:-} ]] && ((EUID != 0)) && "${as_root[@]}" true; } || as_root=()
+    run_logged "${as_root[@]}" pytest-3 --verbose --durations=10 "$@"
 }
 
 # Ends the step without verdict; the reason is shown.
@@ -90,7 +93,7 @@ run_steps() {
     for name in "$@"; do resume_step "$name" || left+=("$name"); done
     set -- "${left[@]}"
     for name in "$@"; do
-        rm -f "$LOG_FOLDER/$name".{ctest,skipped,note,command,result,inputs}
+        rm -f "$LOG_FOLDER/$name".{skipped,note,command,result,inputs}
         : >"$LOG_FOLDER/$name.txt"
     done
     BACKGROUND_STEPS=() BACKGROUND_PID=''
@@ -208,19 +211,19 @@ finish_step() {
     ((code == 0)) || show_failure "$name" "$log"
 }
 
-# Prints how many tests ran, failed and were skipped, by the closing lines of ctest or else by those
-# of each run of unittest. Prints nothing without such lines.
+# Prints how many tests ran, failed and were skipped, by the closing lines of all runs of ctest and
+# pytest in a step. Prints nothing without such lines.
 sums_of_step() {
-    if [[ -f $LOG_FOLDER/$1.ctest ]]; then
-        awk '/^[0-9]+% tests passed, / { failed = $4; total = $9 }
-             /^[ \t]+[0-9]+ - .* \(Skipped\)$/ { skipped++ }
-             END { if (total) print total, failed, skipped + 0 }' "$LOG_FOLDER/$1.ctest"
-    else
-        awk -F '[ (=,)]+' '/^Ran [0-9]+ tests?( |$)/ { total += $2 }
-             /^(OK|FAILED) \(/ { for (at = 2; at < NF; at++) sum[$at] += $(at + 1) }
-             END { if (total) print total, sum["failures"] + sum["errors"], sum["skipped"] + 0 }' \
-            "$LOG_FOLDER/$1.txt"
-    fi
+    awk -F '[ ,]+' '/^[0-9]+% tests passed, / { failed += $4; total += $9 }
+         /^[ \t]+[0-9]+ - .* \(Skipped\)$/ { skipped++ }
+         /^(=+ )?[0-9]+ (passed|failed|skipped|deselected|error)/ {
+             for (at = 2; at <= NF; at++) {
+                 if ($at ~ /^(passed|failed|skipped|errors?)$/) total += $(at - 1)
+                 if ($at ~ /^(failed|errors?)$/) failed += $(at - 1)
+                 if ($at == "skipped") skipped += $(at - 1)
+             }
+         }
+         END { if (total) print total, failed + 0, skipped + 0 }' "$LOG_FOLDER/$1.txt"
 }
 
 # Adds the tests of a step to the sums, and says them in CTEST_FAILED and CTEST_NOTE. Fails when the
@@ -232,7 +235,6 @@ count_tests() {
         return 1
     }
     passed=$((total - CTEST_FAILED - skipped))
-    ((passed >= 0)) || passed=0 # unittest counts each failed part of one test.
     TESTS_FAILED=$((TESTS_FAILED + CTEST_FAILED))
     TESTS_SKIPPED=$((TESTS_SKIPPED + skipped))
     TESTS_PASSED=$((TESTS_PASSED + passed))
@@ -245,7 +247,7 @@ show_failure() {
     local name=$1 log=$2
     printf '%s-- %s: lines with errors --%s\n' "$BOLD" "$log" "$PLAIN"
     grep -nE 'error[: ]|ERROR: |FAILED|Failure$|\*\*\*(Failed|Exception|Timeout)|Assertion|seed' \
-        "$log" | grep -vE ' Passed |[0-9]:? +Start +[0-9]+: ' | head -n 20 | cut -c1-300 || true
+        "$log" | grep -vE ' Passed | PASSED |^[0-9]+:tests/\S+ *$|[0-9]:? +Start +[0-9]+: ' | head -n 20 | cut -c1-300 || true
     printf '%s-- the end of it --%s\n' "$BOLD" "$PLAIN"
     tail -n 40 "$log" | cut -c1-300
     [[ ! -f $LOG_FOLDER/$name.command ]] ||
@@ -265,13 +267,14 @@ coloured() {
 print_slowest() {
     local row log logs=()
     for row in "${STEP_ROWS[@]}"; do
-        log=$LOG_FOLDER/${row%%|*}.ctest
-        [[ ! -f $log ]] || logs+=("$log") # Steps without ctest have none.
+        log=$LOG_FOLDER/${row%%|*}.txt
+        ! grep -qsE ' Test +#|^[0-9.]+s call ' "$log" || logs+=("$log")
     done
     ((${#logs[@]} > 0)) || return 0
     printf '%sslowest tests%s\n' "$BOLD" "$PLAIN"
     cat "${logs[@]}" |
-        sed -nE 's/^ *[0-9]+\/[0-9]+ Test +#[0-9]+: ([^ ]+) \.*.* ([0-9.]+) sec.*/\2 \1/p' |
+        sed -nE -e 's/^([0-9.]+)s call +tests\/([^@]+).*/\1 \2/p' \
+            -e 's/^ *[0-9]+\/[0-9]+ Test +#[0-9]+: ([^ ]+) \.*.* ([0-9.]+) sec.*/\2 \1/p' |
         sort -rn | awk 'NR <= 10 {printf "%8.1f s  %s\n", $1, $2}'
     printf '\n'
 }
@@ -283,8 +286,8 @@ print_causes() {
         name=${row%%|*}
         [[ $row == "$name|failed|"* ]] || continue
         printf '%swhy %s failed%s\n' "$BOLD" "${name//_/ }" "$PLAIN"
-        # System tests print their claim before FAILED; the others explain after their line.
-        { grep -h -B 4 -A 1 '^FAILED  ' "$LOG_FOLDER/$name.txt" ||
+        # pytest marks its explanations with E; the others explain after their line.
+        { grep -h -E '^_+ .*test_.* _+$|^E  ' "$LOG_FOLDER/$name.txt" ||
             grep -h -A 5 -E 'error: |ERROR: |Failure$|FAIL|Assertion' "$LOG_FOLDER/$name.txt" ||
             tail -n 12 "$LOG_FOLDER/$name.txt"; } | awk 'NR <= 18 {print substr($0, 1, 500)}'
         printf '\n'

@@ -14,12 +14,12 @@ run_in_shell() {
         source "$0"
         step_plain() { run_logged true; }
         step_broken() { run_logged false; }
-        step_claiming() { printf "the claim\nFAILED  test_it\n" && seq 100 && false; }
+        step_claiming() { printf "___ test_it ___\nE   the claim\n" && seq 100 && false; }
         step_skipping() { skip_step "no network"; }
         step_noting() { note_step "without Chef"; }
         step_python() {
-            printf "Ran 5 tests in 1s\n\nOK (skipped=1)\nRan 4 tests in 1s\n\n"
-            echo "FAILED (failures=1, errors=2)" && false
+            echo "=== 4 passed, 1 skipped, 7 deselected in 1.20s ==="
+            echo "=== 1 failed, 1 passed, 2 errors in 61.00s (0:01:01) ===" && false
         }
         step_pure() { skip_if_unchanged input; grep -q good input; }
         step_careless() { false; true; }
@@ -33,7 +33,7 @@ run_in_shell() {
             for number in {1..20000}; do
                 printf "%d/20000 Test #%d: a/Test.%d ..... Passed 0.01 sec\n" \
                     "$number" "$number" "$number"
-            done >"$LOG_FOLDER/$STEP.ctest"
+            done
             printf "100%% tests passed, 0 tests failed out of 20000\n" >>"$LOG_FOLDER/$STEP.ctest"
         }
         RESUME_FOLDER=${RESUME:-}

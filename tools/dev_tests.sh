@@ -21,8 +21,6 @@ ASAN=detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=1
 ASAN+=:detect_odr_violation=0
 # For steps that use that build for its compiler or its planted bugs.
 ASAN_LIGHT=detect_stack_use_after_return=0:quarantine_size_mb=1:malloc_context_size=0
-# The limit of one test. With sanitizers a file of system tests takes minutes on a busy machine.
-SANITIZED_SECONDS=900
 
 # Puts the program that a step tests into GRAPEVINE_BINARY.
 use_program() {
@@ -97,9 +95,15 @@ step_unit() {
 step_asan() {
     build asan
     use_memory_for_files
-    # One more, because daemons wait more than they work.
-    ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 CTEST_SECONDS=$SANITIZED_SECONDS \
-        run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated'
+    export ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1
+    CTEST_SECONDS=900 run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated'
+    test_sanitized_daemons asan
+}
+
+# test_sanitized_daemons PRESET
+test_sanitized_daemons() {
+    GRAPEVINE_BINARY=build/$1/grapevine GRAPEVINE_SLOWNESS=$((3 * ${GRAPEVINE_SLOWNESS:-1})) \
+        run_pytest -n $((JOBS + 1)) --dist loadgroup -m sanitized
 }
 
 # The computing steps read no clock: the same programs and data give the same result.
@@ -160,8 +164,9 @@ step_web() {
 step_tsan() {
     build tsan
     use_memory_for_files
-    TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 CTEST_SECONDS=$SANITIZED_SECONDS \
-        run_ctest --test-dir build/tsan -j $((2 * JOBS)) -L 'threads|system'
+    export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
+    CTEST_SECONDS=900 run_ctest --test-dir build/tsan -j $((2 * JOBS)) -L threads
+    test_sanitized_daemons tsan
 }
 
 fuzz_targets() {
@@ -236,16 +241,27 @@ step_determinism() {
     ASAN_OPTIONS=$ASAN_LIGHT run_logged tests/determinism.sh build/{dev,asan}/grapevine
 }
 
-# test_daemons OPTION...: the system tests that these options of ctest select.
+# test_daemons AT_ONCE MARKS: the system tests that this expression of marks selects.
 test_daemons() {
     build dev grapevine grapevine-maelstrom grapevine-portable example_rumor
     run_logged tests/clients/build.sh python grpc-python
     use_memory_for_files
-    # They wait more than they work.
-    run_ctest --test-dir build/dev -j $((2 * JOBS + 1)) "$@"
+    export GRAPEVINE_BINARY=build/dev/grapevine
+    if ((EUID == 0)); then
+        run_pytest -n "$1" --dist loadgroup -m "$2"
+    else
+        run_pytest -n "$1" --dist loadgroup -m "$2 and not root"
+        AS_ROOT=1 run_pytest -n "$1" --dist loadgroup -m "$2 and root"
+    fi
 }
-step_system() { test_daemons -L system -LE scenario; }
-step_scenarios() { test_daemons -L scenario; }
+
+# Daemons wait more than they work, so more tests run at once than there are cores.
+step_system() {
+    build dev test_system
+    test_daemons $((4 * JOBS)) 'not scenario and not upgrades'
+    run_ctest --test-dir build/dev -j $((2 * JOBS)) -L system
+}
+step_scenarios() { test_daemons $((2 * JOBS + 1)) scenario; }
 
 # Our libraries: installed as users install them, and run against real daemons.
 test_libraries() {
@@ -294,7 +310,7 @@ step_calls() {
 step_consul-clients() {
     use_program
     JOBS=$JOBS run_logged tests/clients/build.sh python go java spring ansible programs
-    GRAPEVINE_CLIENTS=all run_logged python3 -B tests/system/test_clients.py
+    GRAPEVINE_CLIENTS=all AS_ROOT=1 run_pytest tests/system/test_clients.py
     GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged python3 -B tests/consul/test_programs.py
     run_logged python3 -B tests/consul/test_differences.py
     run_logged python3 -B tests/consul/test_suites.py
@@ -310,9 +326,7 @@ step_containers() {
 step_grpc-clients() {
     use_program
     JOBS=$JOBS run_logged tests/clients/build.sh grpc-{python,go,java,node}
-    GRAPEVINE_CLIENTS=all \
-        run_logged python3 -B tests/system/test_xds.py test_real_clients_follow_a_service \
-        test_real_clients_go_through_outages
+    GRAPEVINE_CLIENTS=all AS_ROOT=1 run_pytest -s tests/system/test_xds.py -k test_real_clients
 }
 
 step_pipeline() {
@@ -402,8 +416,7 @@ step_arm() {
 step_upgrades() {
     use_program
     build_earlier_releases
-    GRAPEVINE_SOAK=1 run_logged python3 -B tests/system/test_mixture.py
-    GRAPEVINE_SOAK=1 run_logged python3 -B tests/system/test_upgrade.py
+    run_pytest -m upgrades
 }
 
 # A part of one round of ./dev soak.
@@ -417,7 +430,7 @@ step_endurance() {
     build dev
     use_program
     run_logged python3 -B tests/endurance/test_endurance.py
-    fresh_soak_round -LE simulated -E '^system/test_(mixture|upgrade)$'
+    fresh_soak_round -LE simulated
 }
 
 # New seeds at the usual sizes. The largest groups and the longest runs are left to ./dev soak.

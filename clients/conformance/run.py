@@ -95,8 +95,7 @@ def main() -> int:
         for driver in drivers:
             driver.program.kill()
     failed = sum(map(bool, results.values()))
-    # In the words of unittest, which ./dev test counts.
-    print(f"Ran {len(results)} tests", f"FAILED (failures={failed})" if failed else "OK", sep="\n")
+    print(f"{len(results) - failed} passed, {failed} failed")
     return 1 if failed else 0
 
 

@@ -16,10 +16,11 @@ from pathlib import Path
 
 CARD = Path(__file__).resolve().with_name("card")
 CHECKOUT = CARD.parents[2]
-sys.path.append(str(CHECKOUT / "tests/system"))
+sys.path.append(str(CHECKOUT / "tests"))
 
-from daemons import end_with_parent, environment, until
-from networks import Namespace, Network
+from harness.daemons import end_with_parent, environment
+from harness.networks import Namespace, Network
+from harness.waiting import eventually
 
 EMULATORS = {"arm64": "qemu-aarch64", "armhf": "qemu-arm"}
 
@@ -101,8 +102,8 @@ class Board:
 
 def expect(boards: list[Board], claim: str, holds: Callable[[Board], object]) -> None:
     for board in boards:
-        if not until(lambda: holds(board), 60):
-            sys.exit(f"error: not true of {board.name}: {claim}\n{board.log.read_text()}")
+        eventually(lambda: holds(board),
+                   lambda: f" {board.name}: {claim}\n{board.log.read_text()}")
     print(f"  {claim}", flush=True)
 
 

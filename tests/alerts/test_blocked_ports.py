@@ -5,9 +5,9 @@ import time
 import unittest
 from collections.abc import Callable
 
-from daemons import PATIENCE, Daemon
-from test_ports import Servers, machine_of
-from test_silence import dns, output
+from harness.daemons import Daemon
+from harness.serving import Servers, dns, machine_of, output
+from harness.waiting import PATIENCE, becomes
 
 BLOCKED = "condition:port_unreachable:"
 ON_LOOPBACK = "condition:service_on_loopback:local"
@@ -35,9 +35,9 @@ class BlockedPorts(Servers):
             check = ("--http", "/health") if name in ("shop", "barred") else ()
             self.ask(server, "service", "register", name, "--port", str(port), *check)
         for caller in callers:
-            self.becomes(lambda: dns(caller, "shop"), ["192.0.2.1"])
+            becomes(lambda: dns(caller, "shop"), ["192.0.2.1"])
         # The second probe follows the answer to the first, so the port has accepted.
-        self.becomes(lambda: min(map(probes_of, callers)) >= 2, True)
+        becomes(lambda: min(map(probes_of, callers)) >= 2, True)
 
         def call_until(what: str, value: Callable[[], object], expected: object) -> None:
             began = time.monotonic()

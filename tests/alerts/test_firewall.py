@@ -14,8 +14,8 @@ import time
 import unittest
 from collections.abc import Callable
 
-from daemons import BINARY, Daemon, end_with_parent, environment
-from networks import NetworkTest
+from harness.daemons import BINARY, Daemon, end_with_parent, environment
+from harness.networks import NetworkTest
 from watched import CHECKOUT, Answerer
 
 PAGE_SECONDS = 240

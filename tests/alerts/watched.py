@@ -15,8 +15,9 @@ import urllib.request
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from daemons import BINARY, PATIENCE, end_with_parent, environment, run, until
-from harness import KEY, Agent
+from harness.agents import KEY, Agent
+from harness.daemons import BINARY, end_with_parent, environment, run
+from harness.waiting import PATIENCE, eventually
 
 CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
 GUIDE = (CHECKOUT / "docs/guide/alerts.md").read_text()
@@ -116,7 +117,7 @@ class Host:
         """As the packaged unit does when the machine shuts down."""
         self.stop_program()
         self.daemon.process.send_signal(signal.SIGPWR)
-        assert until(lambda: "the machine shuts down" in self.daemon.log())
+        eventually(lambda: "the machine shuts down" in self.daemon.log())
         self.daemon.stop()
 
     def regain_power(self) -> None:
@@ -166,7 +167,7 @@ class Watched(contextlib.ExitStack):
 
     def listening_address(self, name: str) -> str:
         log = self.folder / f"{name}.log"
-        found = until(lambda: re.findall(r'"Listening on".* address=(\S+)\s', log.read_text()))
+        found = eventually(lambda: re.findall(r'"Listening on".* address=(\S+)\s', log.read_text()))
         assert found, log.read_text()
         return str(found[0])
 
@@ -199,7 +200,7 @@ class Watched(contextlib.ExitStack):
         self.spawn("prometheus", "prometheus", f"--config.file={self.folder}/prometheus.yml",
                    f"--storage.tsdb.path={self.folder}/data", "--web.listen-address=127.0.0.1:0")
         log = self.folder / "prometheus.log"
-        assert until(lambda: "ready to receive" in log.read_text()), log.read_text()
+        eventually(lambda: "ready to receive" in log.read_text(), log.read_text)
         self.prometheus = self.listening_address("prometheus")
 
     def start_renderer(self, name: str) -> pathlib.Path:

@@ -25,10 +25,11 @@ sys.path[:0] = [str(HERE.parents[1] / folder)
                 for folder in ("clients/conformance", "tests/system", "tests/consul")]
 
 from adapters import install_all_adapters, name_of, start_adapter
-from daemons import Daemon, until
+from harness.daemons import Daemon
+from harness.networks import Namespace, Network, why_not
+from harness.waiting import eventually
 from isolation import isolate
 from languages import BINARY, Failure, Program
-from networks import Namespace, Network, why_not
 
 RATE = 200
 # A lookup is stale after 6 seconds, and a silent daemon is declared dead before that.
@@ -46,8 +47,7 @@ class Arrival(NamedTuple):
 
 
 def wait_for(what: str, condition: Callable[[], object]) -> None:
-    if not until(condition):
-        raise Failure(f"this has not happened: {what}")
+    eventually(condition, f"this has not happened: {what}")
 
 
 class Host:

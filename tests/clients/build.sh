@@ -11,7 +11,8 @@ mkdir -p "$out"
 fetch_with_pip() {
     cmp -s "$1/requirements.txt" "$out/$1/requirements.txt" && return
     rm -rf "${out:?}/$1"
-    python3 -m pip install --quiet --no-deps --no-compile --target "$out/$1" \
+    # For the Python that runs pytest, which need not be the first on the path.
+    /usr/bin/python3 -m pip install --quiet --no-deps --no-compile --target "$out/$1" \
         -r "$1/requirements.txt"
     cp "$1/requirements.txt" "$out/$1"
 }

@@ -5,8 +5,7 @@ import json
 from typing import Any
 
 import surface
-
-from harness import Agent
+from harness.agents import Agent
 
 Json = dict[str, Any]
 

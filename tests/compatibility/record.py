@@ -18,15 +18,14 @@ import sys
 import tempfile
 from typing import Any
 
-import surface
-
 import consul_answers
-import daemons
-import harness
 import library_names
 import rendering
 import stored_state
-from harness import Agent
+import surface
+from harness import daemons
+from harness.agents import Agent, end
+from harness.waiting import Failed
 
 Json = dict[str, Any]
 
@@ -51,10 +50,10 @@ def configured(program: str, folder: pathlib.Path, keys: Json) -> Json:
         shutil.copyfile(source, file)
         results[file.name] = surface.effective(program, file)
         if "refused" in results[file.name]:
-            raise harness.Failed(results[file.name]["refused"])
+            raise Failed(results[file.name]["refused"])
         used |= surface.keys_used(file)
     if lacking := [key for key in keys if "(" not in key and key not in used]:
-        raise harness.Failed(f"give inputs/everything.toml a value of {lacking}")
+        raise Failed(f"give inputs/everything.toml a value of {lacking}")
     return results
 
 
@@ -83,7 +82,7 @@ def record_state(folder: pathlib.Path, scratch: pathlib.Path) -> Json:
 def record_api(agent: Agent, folder: pathlib.Path) -> None:
     openapi = surface.api(agent)
     if lacking := surface.service_keys_lacking(folder / "services.d", openapi):
-        raise harness.Failed(f"give inputs/services.d/everything.toml a value of {lacking}")
+        raise Failed(f"give inputs/services.d/everything.toml a value of {lacking}")
     write(folder / "openapi.json", without_prose(openapi), 3)
     write(folder / "metrics.json", surface.metrics(agent))
     requests = consul_answers.REQUESTS
@@ -94,10 +93,10 @@ def record_api(agent: Agent, folder: pathlib.Path) -> None:
 def record_renderer(agent: Agent, folder: pathlib.Path, source: pathlib.Path) -> None:
     keys = rendering.keys((source / rendering.PAGE).read_text())
     if lacking := set(keys) - rendering.keys_used(folder / "render" / "everything.toml"):
-        raise harness.Failed(f"give inputs/render/everything.toml a value of {lacking}")
+        raise Failed(f"give inputs/render/everything.toml a value of {lacking}")
     results = rendering.results(agent)
     if results["refused"]:
-        raise harness.Failed(results["refused"])
+        raise Failed(results["refused"])
     write(folder / "render.json", {"keys": keys, **results}, 2)
 
 
@@ -126,7 +125,7 @@ def check_for_local_names(folder: pathlib.Path, scratch: pathlib.Path) -> None:
     for file in filter(pathlib.Path.is_file, folder.rglob("*")):
         for name in names:
             if name.encode() in file.read_bytes():
-                raise harness.Failed(f"{file} contains {name} of this machine")
+                raise Failed(f"{file} contains {name} of this machine")
 
 
 def main() -> None:
@@ -135,7 +134,7 @@ def main() -> None:
     program, folder = str(pathlib.Path(sys.argv[1]).resolve()), pathlib.Path(sys.argv[2])
     if folder.exists():
         sys.exit(f"{folder} exists: remove it first, if nothing later was held against it")
-    daemons.BINARY = harness.BINARY = program
+    daemons.BINARY = program
     with tempfile.TemporaryDirectory(prefix="gv-record-") as name:
         scratch = pathlib.Path(name)
         source = unpack(folder.name, scratch / "source")
@@ -148,7 +147,7 @@ def main() -> None:
             record_api(agent, folder)
             record_renderer(agent, folder, source)
         finally:
-            harness.end(agent)
+            end(agent)
         record_command_line(program, folder, source)
         names = library_names.public_names(source / "clients")
         (folder / "libraries.json").write_text(json.dumps(names, indent=0) + "\n")

@@ -7,9 +7,8 @@ import tomllib
 from typing import Any
 
 import surface
-
-import daemons
-from harness import Agent
+from harness import daemons
+from harness.agents import Agent
 
 Json = dict[str, Any]
 

@@ -7,13 +7,12 @@ import sqlite3
 import urllib.parse
 from typing import Any
 
-import surface
-
 import consul_answers
-import daemons
-import harness
+import surface
 from client import Client
-from harness import Agent, wait_until
+from harness import daemons
+from harness.agents import Agent, all_see, end
+from harness.waiting import Failed, eventually
 from station import Address
 
 Json = dict[str, Any]
@@ -107,7 +106,7 @@ class Recorder:
     def ok(self, agent: Agent, *arguments: str | pathlib.Path) -> str:
         code, out, err = agent.run(*arguments, "--overlay", "main")
         if code != 0:
-            raise harness.Failed(f"grapevine {' '.join(map(str, arguments))}: {err}")
+            raise Failed(f"grapevine {' '.join(map(str, arguments))}: {err}")
         return out
 
     def call(self, method: str, path: str, body: Json | bytes | None = None,
@@ -115,7 +114,7 @@ class Recorder:
         headers = {"Content-Type": "application/octet-stream"} if isinstance(body, bytes) else {}
         answer = (agent or self.first).ask(method, path, body, headers=headers)
         if answer.status >= 300:
-            raise harness.Failed(f"{method} {path}: {answer.status} {answer.text}")
+            raise Failed(f"{method} {path}: {answer.status} {answer.text}")
         return answer.json if answer.text else {}
 
     def put(self, key: str, body: Json | bytes, agent: Agent | None = None) -> None:
@@ -124,7 +123,7 @@ class Recorder:
     def record(self) -> None:
         code, public, err = daemons.run("operator", "new", "--out", self.operator)
         if code != 0:
-            raise harness.Failed(err)
+            raise Failed(err)
         self.expected["operator"] = public.strip()
         self.check_whole_host()
         self.first.start()
@@ -143,7 +142,7 @@ class Recorder:
         finally:
             for agent in (self.first, self.second):
                 if agent is not None:
-                    harness.end(agent)
+                    end(agent)
 
     def check_whole_host(self) -> None:
         """In `kept`, because it fails, and with it every instance of the host.
@@ -155,7 +154,7 @@ class Recorder:
         with Agent(folder=self.first.folder, overlay="kept") as agent:
             check = {"Name": "of the node", "TTL": "1h", "Notes": "for people"}
             if consul_answers.answer(agent, "PUT agent/check/register", check)["status"] != 200:
-                raise harness.Failed("the check of the node was refused")
+                raise Failed("the check of the node was refused")
         file.write_text(CONFIGURATION)
 
     def make_overlays(self, operator: str) -> None:
@@ -169,7 +168,7 @@ class Recorder:
         self.second = Agent("--name", "second", "--join", token, "--bind", "127.0.0.1:0",
                             "--profile", "fast", "--label", "region=eu", "--summary-path",
                             "region", folder=self.folder / "second", overlay="main").start()
-        harness.all_see({"first": self.first, "second": self.second})
+        all_see({"first": self.first, "second": self.second})
 
     def write_map(self) -> None:
         assert self.second is not None
@@ -197,12 +196,14 @@ class Recorder:
         self.put("hosts", {"elements_add": ["d"], "elements_remove": ["b"]}, self.second)
         self.put("written by the second", {"value": "too"}, self.second)
         self.wait_for(self.first, "written by the second")
-        wait_until(lambda: self.call("GET", f"{MAIN}/state/count")["count"] == 42, 20, "a sum")
+        eventually(lambda: self.call("GET", f"{MAIN}/state/count")["count"] == 42, "a sum",
+                   seconds=20)
 
     def wait_for(self, agent: Agent, *keys: str) -> None:
         for key in keys:
             path = f"{MAIN}/state/{urllib.parse.quote(key, safe='')}"
-            wait_until(lambda at=path: agent.ask("GET", at).status == 200, 20, f"{key} is there")
+            eventually(lambda at=path: agent.ask("GET", at).status == 200, f"{key} is there",
+                       seconds=20)
 
     def write_records(self) -> None:
         self.call("PUT", f"{MAIN}/record/load", {"value": "2.5"})
@@ -265,7 +266,7 @@ class Recorder:
         for path, body in requests:
             status = consul_answers.answer(self.first, f"PUT {path}", body)["status"]
             if status != 200:
-                raise harness.Failed(f"Consul's PUT {path} with {body}: {status}")
+                raise Failed(f"Consul's PUT {path} with {body}: {status}")
 
     def make_tokens(self) -> None:
         tokens = {}
@@ -300,15 +301,16 @@ class Recorder:
         self.ok(self.first, "wipe", "state:cache/", "--operator-key", self.operator)
         self.ok(self.first, "config", "propose", "retention_age=10m", "--canary", "50%",
                 "--health-interval", "1000", "--operator-key", self.operator)
-        wait_until(lambda: all(
+        eventually(lambda: all(
             self.call("GET", f"{MAIN}/config", agent=agent)["stage"] == "everywhere"
-            for agent in (self.first, self.second)), 60, "the setting is taken over by both")
+            for agent in (self.first, self.second)), "the setting is taken over by both")
         self.ok(self.first, "keys", "rotate", "--operator-key", self.operator, "--wait")
 
     def end_company(self) -> None:
         assert self.second is not None
         self.second.stop()
-        wait_until(lambda: self.first.status_of("second") == "left", 20, "the second has left")
+        eventually(lambda: self.first.status_of("second") == "left", "the second has left",
+                   seconds=20)
         self.call("DELETE", f"{MAIN}/members/second")
 
     def lose_host(self) -> None:
@@ -321,7 +323,7 @@ class Recorder:
             self.ok(self.first, "service", "wait", "lost")
         finally:
             third.stop(signal.SIGKILL)
-        wait_until(lambda: self.first.status_of("third") == "dead", 20, "the third is dead")
+        eventually(lambda: self.first.status_of("third") == "dead", "the third is dead", seconds=20)
         self.expected["history"] = self.call("GET", f"{MAIN}/history?kind=member")["entries"]
 
     def admit_and_evict(self) -> None:
@@ -329,7 +331,7 @@ class Recorder:
         def rule(*arguments: str) -> str:
             code, out, err = self.first.run(*arguments, "--operator-key", self.operator)
             if code != 0:
-                raise harness.Failed(f"grapevine {' '.join(arguments)}: {err}")
+                raise Failed(f"grapevine {' '.join(arguments)}: {err}")
             return str(out).strip()
 
         rule("overlay", "create", "guarded", "--admission", "--bind", "127.0.0.1:0")
@@ -339,18 +341,18 @@ class Recorder:
             (self.folder / name).mkdir()
             with Agent("--name", name, "--join", rule("invite", "--role", "web", *here), "--bind",
                        "127.0.0.1:0", folder=self.folder / name, overlay="guarded") as host:
-                wait_until(lambda at=host: at.ask("GET", f"{GUARDED}/services").status == 200, 20,
-                           f"{name} is admitted")
+                eventually(lambda at=host: at.ask("GET", f"{GUARDED}/services").status == 200,
+                           f"{name} is admitted", seconds=20)
                 self.call("PUT", f"{GUARDED}/services/web", {"port": 80}, host)
-                wait_until(lambda of=name: of in self.first.ask(
-                    "GET", f"{GUARDED}/services/web").text, 20, f"{name} is listed")
+                eventually(lambda of=name: of in self.first.ask(
+                    "GET", f"{GUARDED}/services/web").text, f"{name} is listed", seconds=20)
         rule("evict", "stolen", *here)
 
     def attach_old_client(self) -> None:
         host, port = self.first.bound("old")
         with Client(Address(host, port), SYMMETRIC_KEY, "application") as client:
             if not (client.attach() and client.subscribe("deploy")):
-                raise harness.Failed("the old client was not served")
+                raise Failed("the old client was not served")
             client.fall_silent()
         self.expected["boot"] = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
         self.expected["old_client"] = {

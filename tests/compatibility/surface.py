@@ -1,6 +1,6 @@
 """What a program of grapevine offers to people and scripts, as data to be compared.
 
-Importing it lets scripts import the modules of `tests/system` and the stand-in of an old client.
+Importing it lets scripts import the package `tests/harness` and the stand-in of an old client.
 """
 
 import concurrent.futures
@@ -15,11 +15,12 @@ from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-sys.path[:0] = [str(ROOT / "tests" / "system"), str(ROOT / "tests" / "conformance" / "gossiperl")]
+sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests" / "conformance" / "gossiperl")]
 
-import daemons                          # noqa: E402  pylint: disable=wrong-import-position
-import help_text                        # noqa: E402  pylint: disable=wrong-import-position
-from harness import Agent, wait_until   # noqa: E402  pylint: disable=wrong-import-position
+import help_text
+from harness import daemons
+from harness.agents import Agent
+from harness.waiting import eventually
 
 Json = dict[str, Any]
 
@@ -48,7 +49,7 @@ def wait_until_settled(agent: Agent) -> None:
         return (all(overlay["state"] == "running"
                     for overlay in agent.ask("GET", "/v1/overlays").json["overlays"]) and
                 bool(aggregates) and all(each["state"] != "waiting" for each in aggregates))
-    wait_until(is_settled, 20, "all overlays run, and the aggregates are computed")
+    eventually(is_settled, "all overlays run, and the aggregates are computed", seconds=20)
 
     def are_services_listed(overlay: str) -> bool:
         local = agent.ask_overlay("GET", "/local-services", overlay=overlay).json["services"]
@@ -56,8 +57,8 @@ def wait_until_settled(agent: Agent) -> None:
         # Checks of the whole host are in no list.
         names = {each["service"]["name"] for each in local} - {"_check"}
         return names <= {each["name"] for each in listed}
-    wait_until(lambda: are_services_listed("main") and are_services_listed("kept"), 20,
-               "the services of this host are in the lists")
+    eventually(lambda: are_services_listed("main") and are_services_listed("kept"),
+               "the services of this host are in the lists", seconds=20)
 
 
 def api(agent: Agent) -> Json:

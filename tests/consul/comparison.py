@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from daemons import PATIENCE
+from harness.waiting import PATIENCE
 
 # The kinds of differences, as the guide's table names them.
 CONSENSUS = "consensus"

@@ -4,7 +4,7 @@ from typing import Any
 from urllib.parse import quote
 
 from comparison import CONSENSUS, ERRORS, LENIENT, LIMITS, NOT_BUILT, STRICTER, Comparison
-from daemons import PATIENCE, until
+from harness.waiting import PATIENCE, eventually
 
 REGISTER = "agent/service/register"
 CHECK = "agent/check/register"
@@ -136,8 +136,8 @@ def probes(both: Comparison) -> None:
         "grpc": {"GRPC": TARGET, "Timeout": "500ms"}}
     for name, check in checks.items():
         both.put(REGISTER, {"Name": name, "Check": {"Interval": "1s", **check}})
-    assert until(lambda: all(check["Output"] for check
-                             in both.consul.ask("GET", "agent/checks").body.values()))
+    eventually(lambda: all(check["Output"] for check
+                           in both.consul.ask("GET", "agent/checks").body.values()))
     both.get(*(f"health/checks/{name}" for name in checks))
 
 

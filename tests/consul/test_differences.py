@@ -19,7 +19,8 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 from comparison import Comparison, Server
-from daemons import Daemon, until
+from harness.daemons import Daemon
+from harness.waiting import eventually
 from isolation import BUILT, GUIDE, isolate
 from questions import TARGET, ask_all
 
@@ -62,8 +63,8 @@ def is_listening(port: int) -> bool:
 
 def ready_server(port: int) -> Server:
     server = Server(port, {})
-    assert until(lambda: is_listening(port)), f"nothing listens on port {port}"
-    assert until(lambda: "lan" in str(server.ask("GET", "catalog/nodes").body))
+    eventually(lambda: is_listening(port), f"nothing listens on port {port}")
+    eventually(lambda: "lan" in str(server.ask("GET", "catalog/nodes").body))
     own = server.ask("GET", "agent/self").body
     leader = server.ask("GET", "status/leader").body
     server.own_values = {own["Config"]["NodeID"]: "(id)", leader: "(address)",

@@ -22,7 +22,7 @@ from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
-from harness import TIMED
+from harness.claims import TIMED
 from programs.hosts import AGAINST_CONSUL, BUILT, FILES, TWO, Hosts, enter_namespace, request
 
 ON_TWO = f"-http-addr={TWO}"

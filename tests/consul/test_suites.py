@@ -18,7 +18,8 @@ from dataclasses import dataclass
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "system"))
 
-from daemons import BINARY, PATIENCE, environment
+from harness.daemons import BINARY, environment
+from harness.waiting import PATIENCE
 from isolation import GUIDE, is_isolated, isolate
 from suites.fetch import FOLDER, fetch
 

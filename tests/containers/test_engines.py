@@ -30,9 +30,11 @@ from typing import Any
 CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(CHECKOUT / "tests/system"))
 
-from daemons import BINARY, PATIENCE, SLOW_DEATHS, Daemon, until
-from harness import KEY, TIMED, Failed, check, main, tell
-from networks import Namespace, Network
+from harness.agents import KEY, main
+from harness.claims import TIMED, check, tell
+from harness.daemons import BINARY, SLOW_DEATHS, Daemon
+from harness.networks import Namespace, Network
+from harness.waiting import PATIENCE, Failed, eventually
 
 ENGINE = os.environ.get("GRAPEVINE_ENGINE", "podman")
 COMPOSE = os.environ.get("GRAPEVINE_COMPOSE", "docker-compose")
@@ -130,8 +132,8 @@ class Host(Namespace):
             command = ["dockerd", f"--host=unix://{self.socket}", "--storage-driver=vfs",
                        f"--config-file={self.folder}/daemon.json", "--live-restore"]
         self.engine = self.launch("engine", *command)
-        if not until(lambda: get(self.socket, "/_ping")[0] == 200):
-            raise Failed(f"the engine does not answer: {self.log('engine')}")
+        eventually(lambda: get(self.socket, "/_ping")[0] == 200,
+                   lambda: f"the engine does not answer: {self.log('engine')}")
 
     def follow(self, *prefix: str) -> None:
         self.program = self.launch("containers", *prefix, BINARY, "containers", "--engine",
@@ -183,8 +185,7 @@ class Host(Namespace):
 
 
 def becomes(claim: str, value: Callable[[], object], expected: object) -> None:
-    if not until(lambda: value() == expected):
-        raise Failed(f"{claim}: {value()!r} instead of {expected!r}")
+    eventually(lambda: value() == expected, lambda: f"{claim}: {value()!r} instead of {expected!r}")
     if claim:
         check(True, claim)
 

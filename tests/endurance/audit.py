@@ -3,12 +3,12 @@
 import itertools
 from collections.abc import Iterator
 
+from harness.watches import CONNECTION_ERRORS
 from journal import Journal, Way
 from machine import Machine
 from plan import Plan
 from switch import address_of
 from truth import PORTS
-from watches import CONNECTION_ERRORS
 from writer import get, listed_spare_items, map_items, own_spare_items
 
 LASTING_PROBLEM = "condition:state_restored"  # The daemon reports it for an hour.

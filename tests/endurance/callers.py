@@ -7,11 +7,11 @@ import struct
 import threading
 import time
 
+from harness.watches import ConsulWatch, SessionWatch
 from journal import Journal, Outcome, Request, Way
 from machine import DNS_PORT, Machine
 from switch import address_of, host_at, inside
 from truth import PORTS
-from watches import ConsulWatch, SessionWatch
 
 PAUSE_SECONDS = 0.5
 TIMEOUT_SECONDS = 1.5

@@ -8,9 +8,9 @@ import signal
 import threading
 import time
 
-import clocks
 from alert_scores import DIAGNOSIS_ALLOWANCE, is_named
-from daemons import OK
+from harness import clocks
+from harness.daemons import OK
 from journal import Journal, Reading
 from machine import Machine
 from plan import Fault, Plan

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator
 
 import audit
 from callers import Callers
-from daemons import run
 from faults import Injection, play_overlapping
+from harness.daemons import run
 from journal import Journal, Reading
 from machine import Machine
 from pager import Pager

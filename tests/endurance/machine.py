@@ -11,17 +11,18 @@ import time
 import uuid
 from collections.abc import Callable
 
-import clocks
-from daemons import BINARY, OK, PATIENCE, environment, run
-from harness import KEY, Agent
+from harness import clocks
+from harness.agents import KEY, Agent
+from harness.daemons import BINARY, OK, environment, run
+from harness.networks import Namespace
+from harness.waiting import PATIENCE
+from harness.watches import CONNECTION_ERRORS
 from journal import Journal
-from networks import Namespace
 from plan import Plan
 from program import Program
 from socket_store import WITH_STORED_SOCKETS, SocketStore
 from switch import GOSSIP_PORT, Switch, address_of, inside
 from truth import PORTS, Health, Power
-from watches import CONNECTION_ERRORS
 
 DNS_PORT = 8600
 RESTART_SECONDS = 0.1  # RestartSec of the shipped unit.

@@ -8,8 +8,8 @@ import threading
 import time
 from typing import Any
 
-from daemons import PATIENCE, environment
-from harness import wait_until
+from harness.daemons import environment
+from harness.waiting import PATIENCE, eventually
 from journal import Alert, Journal, Poll
 from watched import CHECKOUT, DIRECT, GUIDE
 
@@ -40,7 +40,7 @@ class Pager(threading.Thread):
                 ["prometheus", f"--config.file={folder}/prometheus.yml",
                  f"--storage.tsdb.path={folder}/prometheus", f"--web.listen-address={ADDRESS}"],
                 stdout=file, stderr=file, env=environment())
-        wait_until(lambda: "ready to receive" in log.read_text(), PATIENCE, "Prometheus starts")
+        eventually(lambda: "ready to receive" in log.read_text(), "Prometheus starts")
 
     def has_scraped_all(self) -> bool:
         return len(ask("query?query=up==1")["result"]) == self._target_count

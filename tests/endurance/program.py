@@ -8,7 +8,8 @@ import subprocess
 import sys
 from collections.abc import Callable
 
-from daemons import BINARY, PATIENCE
+from harness.daemons import BINARY
+from harness.waiting import PATIENCE
 from journal import Journal
 from truth import NEEDS, PORTS, WRAPPED_SERVICE, Drain, Health, Instance, Obstacle
 

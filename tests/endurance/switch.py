@@ -6,7 +6,7 @@ import subprocess
 import threading
 from collections.abc import Iterable, Iterator
 
-from networks import Namespace, Network
+from harness.networks import Namespace, Network
 from truth import PORTS, Damage, History, Instance, LinkFault, Power
 
 PREFIX = "192.0.2."

@@ -20,10 +20,10 @@ from typing import NoReturn
 sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / each)
              for each in ("system", "alerts")]
 
-import networks
-from daemons import BINARY, end_with_parent
 from fleet import Fleet, empty_journal
-from harness import SEED
+from harness import networks
+from harness.claims import SEED
+from harness.daemons import BINARY, end_with_parent
 from plan import Plan
 from scorecard import Scorecard
 

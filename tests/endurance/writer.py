@@ -10,10 +10,10 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from daemons import OK
+from harness.daemons import OK
+from harness.watches import CONNECTION_ERRORS
 from journal import Journal, Reading, Write
 from machine import Machine
-from watches import CONNECTION_ERRORS
 
 PAUSE_SECONDS = 1
 TIMEOUT_SECONDS = 3

@@ -9,8 +9,8 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from daemons import until
-from harness import Failed, check
+from harness.claims import check
+from harness.waiting import Failed, eventually
 from package import output_of
 
 
@@ -34,7 +34,7 @@ class Machine:
 
     def shows(self, claim: str, script: str, expected: str) -> None:
         """The script succeeds and prints these words, now or soon."""
-        until(lambda: self.attempt(script).stdout.split() == expected.split())
+        eventually(lambda: self.attempt(script).stdout.split() == expected.split())
         shown = self.run(script)
         check(shown.split() == expected.split(), claim, shown,
               self.attempt("echo; journalctl -n 30").stdout)
@@ -53,8 +53,7 @@ class Machine:
 
     def _end(self, number: int) -> None:
         os.kill(int(self._init), number)
-        if not until(lambda: not Path(f"/proc/{self._init}").exists()):
-            raise Failed("the container does not end")
+        eventually(lambda: not Path(f"/proc/{self._init}").exists(), "the container does not end")
 
 
 @contextlib.contextmanager
@@ -123,7 +122,7 @@ def booted(root: Path, network: Path | None = None, *options: str) -> Iterator[M
             env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
             stdin=subprocess.DEVNULL, stdout=log, stderr=log) as container:
         try:
-            until(lambda: container.poll() is not None or _init_of(container.pid))
+            eventually(lambda: container.poll() is not None or _init_of(container.pid))
             if not (init := _init_of(container.pid)):
                 raise Failed(f"it does not boot: {console.read_text()}")
             machine = Machine(root, init)

@@ -10,9 +10,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import yaml  # type: ignore[import]
+import yaml
 
-from networks import Namespace
+from harness.networks import Namespace
 
 Manifest = dict[str, Any]
 

@@ -5,16 +5,17 @@ import sys
 import tempfile
 from pathlib import Path
 
-import package
-import roots
-from harness import BINARY, check, main, tell
-from machines import booted, copy_of
-from package import CHECKOUT, output_of
-
-EXAMPLE = CHECKOUT / "examples/raspberry-pi"
+EXAMPLE = Path(__file__).resolve().parents[2] / "examples/raspberry-pi"
 sys.path.append(str(EXAMPLE))
 
+import package
+import roots
 from emulation import EMULATORS, emulated
+from harness.agents import main
+from harness.claims import check, tell
+from harness.daemons import BINARY
+from machines import booted, copy_of
+from package import CHECKOUT, output_of
 
 
 def test_the_packages_have_their_architecture() -> None:

@@ -12,9 +12,11 @@ from pathlib import Path
 
 import image
 import package
-from daemons import until
-from harness import BINARY, KEY, check, main, tell, wait_until
-from networks import Namespace, Network
+from harness.agents import KEY, main
+from harness.claims import check, tell
+from harness.daemons import BINARY
+from harness.networks import Namespace, Network
+from harness.waiting import eventually
 from nodes import Node, read_manifest
 from package import output_of
 
@@ -71,15 +73,15 @@ def test_daemons_in_host_and_bridge_networks_meet() -> None:
         def members() -> str:
             return podman("exec", "beta", "grapevine", "members", "--retry", "20")
 
-        wait_until(lambda: members().count("alive") == 2, 60, "they see each other")
+        eventually(lambda: members().count("alive") == 2, "they see each other")
         check(podman("exec", "alpha", "sh", "-c", "busybox id -u") == "9470", "it is not root")
         podman("healthcheck", "run", "alpha")
         check(podman("inspect", "--format={{.State.Health.Status}}", "alpha") == "healthy",
               "the health check passes")
         podman("stop", "alpha")
-        wait_until(lambda: "left" in members(), 30, "a stopped container has left")
+        eventually(lambda: "left" in members(), "a stopped container has left", seconds=30)
         podman("start", "alpha")
-        wait_until(lambda: members().count("alive") == 2, 60, "it is back")
+        eventually(lambda: members().count("alive") == 2, "it is back")
         check("left" not in members(), "it is the same member after a restart")
 
 
@@ -104,8 +106,7 @@ def two_nodes() -> Iterator[list[Node]]:
 
 def start_daemon(node: Node) -> None:
     node.play_daemon_set(DAEMON_SET)
-    _, seconds = wait_until(node.probes_pass, 60, f"the probes of {node.name} pass")
-    tell(f"{node.name} is ready after {seconds:.1f} s")
+    eventually(node.probes_pass, f"the probes of {node.name} pass")
 
 
 def check_listed(claim: str, node: Node, pod: str, *addresses: str) -> None:
@@ -115,8 +116,9 @@ def check_listed(claim: str, node: Node, pod: str, *addresses: str) -> None:
             return [said]
         return sorted(one["address"] for one in json.loads(said)["instances"])
 
-    check(until(lambda: listed() == list(addresses)), claim, listed(),
-          node.shell(f"{node.name}-grapevine", "grapevine status; grapevine service show web"))
+    eventually(lambda: listed() == list(addresses),
+               lambda: (claim, listed(), node.shell(
+                   f"{node.name}-grapevine", "grapevine status; grapevine service show web")))
 
 
 def check_access(node: Node, pod: str, outsider: Node) -> None:
@@ -143,7 +145,7 @@ def check_access(node: Node, pod: str, outsider: Node) -> None:
 def test_the_daemon_set_serves_pods() -> None:
     with two_nodes() as (first, second):
         first.play_pod(POD, "early", "10.244.1.2")
-        wait_until(lambda: first.can_get("http://10.244.1.2:8080/grapevine.toml"), 60,
+        eventually(lambda: first.can_get("http://10.244.1.2:8080/grapevine.toml"),
                    "a pod serves without a daemon")
         start_daemon(first)
         check_listed("it is listed when the daemon starts", first, "early", "10.244.1.2")
@@ -157,7 +159,7 @@ def test_the_daemon_set_serves_pods() -> None:
         identity = "grapevine members --wide | busybox awk '/here/ {print $NF}'"
         before = first.shell("node1-grapevine", identity)
         first.delete(first.name)
-        wait_until(lambda: "left" in second.shell("far-register", "grapevine members"), 60,
+        eventually(lambda: "left" in second.shell("far-register", "grapevine members"),
                    "the other node knows that the daemon has stopped")
         check(second.can_get("http://10.244.1.3:8080/grapevine.toml"), "its pods still serve")
         check_listed("pods stay listed without their daemon", second, "far", *everybody)
@@ -169,8 +171,8 @@ def test_the_daemon_set_serves_pods() -> None:
         first.delete("replica")
         check_listed("a deleted pod is not listed", second, "far", "10.244.1.2", "10.244.2.2")
         status = "grapevine status > /dev/null || grapevine status"
-        check(until(lambda: not second.shell("far-register", status)), "none of this is a problem",
-              second.shell("far-register", status))
+        eventually(lambda: not second.shell("far-register", status),
+                   lambda: ("none of this is a problem", second.shell("far-register", status)))
         first.podman("stop", "early-web")
         check_listed("a pod whose application has ended is not listed", second, "far", "10.244.2.2")
 

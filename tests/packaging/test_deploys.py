@@ -19,12 +19,14 @@ from pathlib import Path
 
 import package
 import roots
-from daemons import until
-from harness import BINARY, check, main, tell
-from hosts import Network
+from harness.agents import main
+from harness.claims import check, tell
+from harness.daemons import BINARY
+from harness.hosts import Network
+from harness.pages import Example, read_examples
+from harness.waiting import eventually
 from machines import Machine, booted, copy_libraries, copy_of
 from package import CHECKOUT, output_of
-from pages import Example, read_examples
 
 PAGE = "docs/tutorial/first-service.md"
 HOSTS = ("alpha", "beta", "gamma")
@@ -125,7 +127,7 @@ class Site:
             gamma = self.machines["gamma"]
             # The reader looks again only where the page says that it takes time.
             if re.search("A moment later|Within a few seconds", said):
-                until(lambda: ends_with(gamma.attempt(example.text).stdout, expected))
+                eventually(lambda: ends_with(gamma.attempt(example.text).stdout, expected))
             shown = self._paste(example)
             check(ends_with(shown, expected), f"{example.place}: {example.section}",
                   shown, gamma.attempt("journalctl -n 40").stdout)

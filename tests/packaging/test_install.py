@@ -9,7 +9,9 @@ from pathlib import Path
 
 import package
 import roots
-from harness import BINARY, check, main, tell
+from harness.agents import main
+from harness.claims import check, tell
+from harness.daemons import BINARY
 from machines import Machine, booted, copy_libraries, copy_of
 from package import output_of
 

@@ -11,11 +11,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import package
-from daemons import Daemon, end_with_parent, until
-from harness import BINARY, check, main
-from networks import Namespace
+from harness.agents import main
+from harness.claims import check
+from harness.daemons import BINARY, Daemon, end_with_parent
+from harness.networks import Namespace
+from harness.pages import read_examples
+from harness.waiting import eventually
 from package import output_of
-from pages import read_examples
 from test_platforms import fetched
 
 PAGE = "packaging/README.md"
@@ -59,7 +61,7 @@ class Place(contextlib.ExitStack):
                               stderr=subprocess.STDOUT, timeout=180, check=False)
 
     def shows(self, claim: str, script: str, expected: str) -> None:
-        until(lambda: self.attempt(script).stdout.strip() == expected, 180)
+        eventually(lambda: self.attempt(script).stdout.strip() == expected, seconds=180)
         shown = self.attempt(script).stdout.strip()
         check(shown == expected, claim, shown, (self.folder / "log").read_text()[-3000:])
 

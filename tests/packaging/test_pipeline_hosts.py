@@ -10,11 +10,14 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from harness import BINARY, Failed, check, main, skip
-from hosts import Network
+from harness.agents import main
+from harness.claims import check, skip
+from harness.daemons import BINARY
+from harness.hosts import Network
+from harness.pages import read_examples
+from harness.waiting import Failed
 from machines import Machine, booted, copy_libraries, copy_of
 from package import CHECKOUT, output_of
-from pages import read_examples
 from test_deploys import package_of_the_program
 from test_provisioning import blank_root
 

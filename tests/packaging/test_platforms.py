@@ -14,9 +14,11 @@ from pathlib import Path
 
 import package
 import roots
-from daemons import end_with_parent, until
-from harness import BINARY, KEY, Failed, check, main
-from networks import Namespace, Network
+from harness.agents import KEY, main
+from harness.claims import check
+from harness.daemons import BINARY, end_with_parent
+from harness.networks import Namespace, Network
+from harness.waiting import Failed, eventually
 from package import CHECKOUT, output_of
 
 BUILD = Path(BINARY).parent
@@ -123,15 +125,15 @@ class Host:
             "--setgid", user[1], "grapevine", "agent", "--name", self.name, "--overlay", "prod",
             "--key", KEY, "--bind", f"{self.address}:9471", "--seed", "seed:9471",
             "--dns-bind", "127.0.0.1:8600"))
-        check(until(lambda: self.attempt("grapevine members").returncode == 0),
-              f"{self.name} starts as the user grapevine")
+        eventually(lambda: self.attempt("grapevine members").returncode == 0,
+                   f"{self.name} starts as the user grapevine")
 
     def finds(self, service: str, hosts: list["Host"]) -> None:
         def addresses() -> set[str]:
             return set(output_of(*self.network.enter, "dig", "@127.0.0.1", "-p", "8600", "+short",
                                  f"{service}.service.grapevine.internal").split())
-        check(until(lambda: addresses() == {host.address for host in hosts}),
-              f"{self.name} finds {service} on {len(hosts)} hosts", addresses())
+        eventually(lambda: addresses() == {host.address for host in hosts},
+                   lambda: (f"{self.name} finds {service} on {len(hosts)} hosts", addresses()))
 
 
 def check_authorities(host: Host) -> None:

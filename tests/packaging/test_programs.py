@@ -13,7 +13,9 @@ from pathlib import Path
 import image
 import package
 import roots
-from harness import BINARY, KEY, check, main
+from harness.agents import KEY, main
+from harness.claims import check
+from harness.daemons import BINARY
 from machines import Machine, booted, copy_libraries, copy_of
 from package import output_of
 from test_deploys import package_of_the_program

@@ -14,8 +14,10 @@ import tempfile
 from pathlib import Path
 
 import roots
-from harness import BINARY, check, main, tell
-from hosts import Network
+from harness.agents import main
+from harness.claims import check, tell
+from harness.daemons import BINARY
+from harness.hosts import Network
 from machines import Machine, booted, copy_libraries, copy_of
 from package import CHECKOUT, output_of
 from test_deploys import package_of_the_program

@@ -16,12 +16,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import roots
-from daemons import until
-from harness import BINARY, check, main, tell
-from hosts import Network
+from harness.agents import main
+from harness.claims import check, tell
+from harness.daemons import BINARY
+from harness.hosts import Network
+from harness.pages import read_examples
+from harness.waiting import eventually
 from machines import Machine, booted, copy_libraries, copy_of
 from package import CHECKOUT, output_of
-from pages import read_examples
 from test_deploys import INSTALLABLE, package_of_the_program
 
 NAME_SERVER = "192.0.2.1"
@@ -454,8 +456,8 @@ END
         posts.write_text("")
         for action, post in (("stop", "web has no available instance"), ("start", "Over: web")):
             self.machines["beta"].run(f"systemctl {action} web")
-            check(until(lambda: post in posts.read_text(), 300), f"alpha posts '{post}'",
-                  posts.read_text())
+            eventually(lambda: post in posts.read_text(),
+                       lambda: (f"alpha posts '{post}'", posts.read_text()), seconds=300)
 
 
 @functools.cache

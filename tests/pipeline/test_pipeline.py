@@ -19,9 +19,10 @@ from collections.abc import Collection
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
-from hosts import CLONE, Network, Terminal, wait_until
-from pages import CHECKOUT
-from reading import Reader
+from harness.daemons import CHECKOUT
+from harness.hosts import CLONE, Network, Terminal
+from harness.reading import Reader
+from harness.waiting import eventually
 
 PATIENCE = 300
 MEMORY_MIB_MAX = 1536
@@ -66,7 +67,7 @@ class Run(unittest.TestCase):
         return self.second.shown()
 
     def expect(self, pattern: str) -> None:
-        wait_until(lambda: re.search(pattern, self.first.shown()), 30)
+        eventually(lambda: re.search(pattern, self.first.shown()), seconds=30)
         self.assertRegex(self.first.shown(), pattern)
 
     def logs(self, role: str) -> str:
@@ -100,14 +101,14 @@ class Run(unittest.TestCase):
         shown = self.first.shown_bytes
         self.shell(f"{RUN} {how} {' '.join(machines)}")
         for machine in machines:
-            self.assertTrue(wait_until(lambda: f"{machine} is off" in self.first.shown(shown),
-                                       PATIENCE), machine)
+            eventually(lambda: f"{machine} is off" in self.first.shown(shown), machine,
+                       seconds=PATIENCE)
 
     def settle(self, size: str, down: Collection[int] = ()) -> str:
         """And then lines must flow, and all must be counted once."""
         table = self.wait(size, down)
         before = int(self.shell(f"{RUN} check").split()[0])
-        self.assertTrue(wait_until(lambda: int(self.shell(f"{RUN} check").split()[0]) > before, 60))
+        eventually(lambda: int(self.shell(f"{RUN} check").split()[0]) > before)
         print(f"{time.monotonic() - self.begun:4.0f} s {size}: {self.second.shown().strip()}",
               flush=True)
         return table
@@ -201,8 +202,8 @@ class Run(unittest.TestCase):
         # The broker that stopped first returns first. It is not in sync, so a move to it waits.
         shown = self.first.shown_bytes
         start("kafka-1", *zookeepers)
-        self.assertTrue(wait_until(
-            lambda: re.search(r"over kafka-1(, because|\n)", self.first.shown(shown)), PATIENCE))
+        eventually(lambda: re.search(r"over kafka-1(, because|\n)", self.first.shown(shown)),
+                   seconds=PATIENCE)
         start("kafka-2", "samza-1", "ingest-1")
         self.settle("3/2/1/1")
 
@@ -215,7 +216,7 @@ class Run(unittest.TestCase):
 
         # A power failure, after which one ZooKeeper has an outdated ensemble.
         self.end("kill", "zookeeper-1")
-        self.assertTrue(wait_until(lambda: self.ensembles()[-1] == {2, 3}, PATIENCE))
+        eventually(lambda: self.ensembles()[-1] == {2, 3}, seconds=PATIENCE)
         self.end("kill", *zookeepers[1:], *others)
         start_all()
         print("the ensembles:", *self.ensembles())
@@ -245,7 +246,7 @@ class Run(unittest.TestCase):
         self.signal("STOP", "zookeeper-3", "grapevine", "render")
         self.signal("KILL", "zookeeper-3", "java")
         self.shell(f"{RUN} add zookeeper")
-        self.assertTrue(wait_until(lambda: 4 in self.ensembles()[-1], PATIENCE))
+        eventually(lambda: 4 in self.ensembles()[-1], seconds=PATIENCE)
         self.check_ensembles()
         self.signal("CONT", "zookeeper-3", "grapevine", "render")
 
@@ -254,14 +255,14 @@ class Run(unittest.TestCase):
         self.assertEqual(self.ensembles()[-1], {1, 3, 4})
         self.check_ensembles(down=[2])
         self.shell(f"{RUN} start zookeeper-2")
-        self.assertTrue(wait_until(lambda: 2 in self.ensembles()[-1], PATIENCE))
+        eventually(lambda: 2 in self.ensembles()[-1], seconds=PATIENCE)
         self.shell(f"grapevine service restore zookeeper {second}")
         self.wait("4/0/0/0")
 
         # The overlay declares the first one dead, although only its daemon is away.
         self.signal("STOP", "zookeeper-1", "grapevine", "agent")
-        self.assertTrue(wait_until(lambda: 1 not in self.ensembles()[-1] or
-                                   "127.0.0.11 runs without" in self.logs("zookeeper"), PATIENCE))
+        eventually(lambda: 1 not in self.ensembles()[-1] or
+                   "127.0.0.11 runs without" in self.logs("zookeeper"), seconds=PATIENCE)
         self.check_ensembles()
         self.end("kill", "zookeeper-1")
         self.wait("3/0/0/0", down=[1])

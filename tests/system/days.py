@@ -3,11 +3,10 @@
 import contextlib
 import pathlib
 import tempfile
-from unittest import mock
 
-import clocks
-import daemons
-from harness import KEY, Agent, all_see, check, end, wait_until
+from harness import clocks, daemons
+from harness.agents import KEY, Agent, all_see, end
+from harness.waiting import becomes, eventually
 
 
 class Days:
@@ -26,8 +25,8 @@ class Days:
                      folder=self._folder / name)
         host.variables = {**self._clock.variables, "CLOCK_SHIFT_UPTIME": "1"}
         self._stack.callback(end, host)
-        with mock.patch.object(daemons, "BINARY", program):
-            self.running[name] = host.start()
+        host.program = program
+        self.running[name] = host.start()
         return host
 
     def stop(self, name):
@@ -51,21 +50,20 @@ class Days:
             size = host.counters()["state_bytes"]
             put(host, "tick", "x" * 5000, ttl_ms=59_000)
             self._clock.shift_seconds += 2 * clocks.HOUR
-            wait_until(lambda: host.counters()["state_bytes"] < size + 2500, daemons.PATIENCE,
+            eventually(lambda: host.counters()["state_bytes"] < size + 2500,
                        "an expired value frees its bytes")
             return host.counters()["state_collected_total"] > collected
-        wait_until(step, 5 * daemons.PATIENCE, "a day passes")
+        eventually(step, "a day passes", seconds=300)
 
     def hurry_until(self, condition, what):
         def step():
             self._clock.shift_seconds += 1
             return condition()
-        wait_until(step, daemons.PATIENCE, what)
+        eventually(step, what)
 
     def expect(self, wanted, claim):
-        daemons.until(lambda: all(keys(host) == wanted for host in self.running.values()))
-        found = {name: keys(host) for name, host in self.running.items()}
-        check(all(each == wanted for each in found.values()), claim, found)
+        becomes(lambda: {name: keys(host) for name, host in self.running.items()},
+                dict.fromkeys(self.running, wanted), claim)
 
 
 @contextlib.contextmanager

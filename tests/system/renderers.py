@@ -1,19 +1,16 @@
 """What the tests of `grapevine render` share."""
 
 import json
-import os
 import pathlib
 import subprocess
 import tempfile
 import unittest
 
-from daemons import BINARY, NO_DEATHS, end_with_parent, environment, until
-from harness import KEY, Agent, all_see
+from harness.agents import KEY, Agent, all_see
+from harness.daemons import BINARY, NO_DEATHS, end_with_parent, environment
+from harness.waiting import PATIENCE, becomes, eventually
 
-PATIENCE = 60
 QUICK = 'quiet = "0s"\ninterval = "0s"\n'
-os.environ["PATH"] += ":/usr/sbin"
-os.umask(0o022)
 
 
 class Renderer:
@@ -62,15 +59,14 @@ class Renderer:
         self.test.assertEqual(self.process.wait(PATIENCE), 0, self.read("log"))
 
     def wait(self, condition):
-        self.test.assertTrue(until(condition, PATIENCE), self.read("log"))
+        eventually(condition, lambda: self.read("log"))
 
     def expect(self, name, text):
-        if not until(lambda: self.read(name) == text, PATIENCE):
-            self.test.assertEqual(self.read(name), text, self.read("log"))
+        becomes(lambda: self.read(name), text, lambda: self.read("log"))
 
     def expect_in(self, name, text):
-        if not until(lambda: text in self.read(name), PATIENCE):
-            self.test.assertIn(text, self.read(name), self.read("log"))
+        eventually(lambda: text in self.read(name),
+                   lambda: (text, self.read(name), self.read("log")))
 
     def inputs(self):
         """Of a handler that appends them to this file."""
@@ -87,7 +83,7 @@ class RenderTest(unittest.TestCase):
         cls.one = cls.enterClassContext(cls.agent("one", "--label", "role=db"))
         cls.seed = ("--seed", "%s:%d" % cls.one.bound())
         cls.two = cls.enterClassContext(cls.agent("two", *cls.seed))
-        all_see({"one": cls.one, "two": cls.two}, PATIENCE)
+        all_see({"one": cls.one, "two": cls.two})
 
     @classmethod
     def agent(cls, name, *more):

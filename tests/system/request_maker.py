@@ -11,7 +11,7 @@ import gzip
 import json
 import urllib.parse
 
-from harness import KEY, OTHER_KEY
+from harness.agents import KEY, OTHER_KEY
 
 SERVICES = ["web", "web", "web", "db"]
 MEMBERS = ["one", "two", "two"]

@@ -5,8 +5,8 @@ import re
 import subprocess
 import tempfile
 
-from daemons import run
-from pages import CHECKOUT, Span, read_spans
+from harness.daemons import CHECKOUT, run
+from harness.pages import Span, read_spans
 
 ACCEPTS = CHECKOUT / "tests/system/stand_ins/accepts"
 _SECRET = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
@@ -82,3 +82,8 @@ def _wrong_setting(span: Span) -> str:
         if code == 0:
             return ""
     return f"this is no setting: {said.strip()}"
+
+
+@functools.cache
+def helps() -> dict[str, str]:
+    return {path: run("help", "all", *path.split())[1] for path in Commands().commands}

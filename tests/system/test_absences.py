@@ -3,18 +3,19 @@
 import contextlib
 import sqlite3
 
-from daemons import BINARY, PATIENCE
 from days import check_absences, days, put
-from harness import check, main, wait_until
+from harness.claims import check
+from harness.daemons import BINARY
+from harness.waiting import eventually
 
 
 def wait_for_condition(host, name):
-    wait_until(lambda: name in host.run("status")[1], PATIENCE, f"status shows {name}")
+    eventually(lambda: name in host.run("status")[1], f"status shows {name}")
     return host.run("status")[1]
 
 
 def wait_for_end(host, name):
-    wait_until(lambda: name not in host.run("status")[1], PATIENCE, f"{name} ends")
+    eventually(lambda: name not in host.run("status")[1], f"{name} ends")
 
 
 def test_late_and_absent_hosts_erase_nothing():
@@ -64,7 +65,3 @@ def test_a_damaged_key_is_a_condition_until_it_is_written_again():
         check("'broken'" in status, "it names the key, also after a second start", status)
         put(host, "broken")
         wait_for_end(host, "keys_damaged")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -5,10 +5,10 @@ import socket
 import subprocess
 import sys
 import time
-import unittest
 
-from harness import KEY
-from networks import Namespace, Network, NetworkTest
+from harness.agents import KEY
+from harness.networks import Namespace, Network, NetworkTest
+from harness.waiting import PATIENCE, becomes
 
 SEED = ("--seed", "10.77.0.1:9471")
 
@@ -21,9 +21,9 @@ class Addresses(NetworkTest):
         """Directly, and in both directions."""
         begun = time.monotonic()
         self.all_see(*daemons)
-        self.becomes(lambda: sum(row["paths"].count("+") for row in self.ask(
+        becomes(lambda: sum(row["paths"].count("+") for row in self.ask(
             daemons[0], "reachability", "--age", "0")["members"]),
-            len(daemons) * (len(daemons) - 1))
+                len(daemons) * (len(daemons) - 1))
         print(f"all pairs after {time.monotonic() - begun:.1f} s", end=" ", file=sys.stderr)
 
     def survive_the_seed(self, seed, *others):
@@ -84,7 +84,7 @@ class Addresses(NetworkTest):
             self.ask(daemons[number % 3], "publish", "t", str(number))
         for daemon in daemons:
             self.receives(daemon, 30)
-            self.becomes(lambda: self.addresses(daemon, "d2"), ["10.77.0.9:9471"])
+            becomes(lambda: self.addresses(daemon, "d2"), ["10.77.0.9:9471"])
         self.survive_the_seed(*daemons)
 
     def test_an_overlay_waits_for_its_interface_and_follows_it(self):
@@ -93,11 +93,11 @@ class Addresses(NetworkTest):
         late.launch()
         self.logs(late, "there is no interface lan")
         self.lan.connect(host, "10.77.0.2/24", card="lan")
-        self.becomes(lambda: self.addresses(seed, "b"), ["10.77.0.2:9471"])
+        becomes(lambda: self.addresses(seed, "b"), ["10.77.0.2:9471"])
         host.shell("ip address flush dev lan")
         self.logs(late, "address_missing")
         host.shell("ip address add 10.77.0.9/24 dev lan")
-        self.becomes(lambda: self.addresses(seed, "b"), ["10.77.0.9:9471"])
+        becomes(lambda: self.addresses(seed, "b"), ["10.77.0.9:9471"])
 
     def test_hosts_with_link_local_addresses_only(self):
         daemons = []
@@ -124,13 +124,13 @@ class Addresses(NetworkTest):
         daemons = [self.member(host, f"d{n}", *SEED) for n, host in enumerate(hosts, 1)]
         self.all_see(*daemons)
         self.lan.ip("link", "set", "port3", "nomaster")
-        self.becomes(lambda: self.members(daemons[0])["d3"]["status"], "dead")
+        becomes(lambda: self.members(daemons[0])["d3"]["status"], "dead")
 
         def names_d3():
             page = daemons[0].run("reachability", "--age", "0")[1]
             self.assertNotIn("reach all", page)
             return "cut off from the others: d3" in page
-        self.becomes(names_d3, True)
+        becomes(names_d3, True)
 
     def test_datagrams_wait_for_a_slow_interface(self):
         slow = self.host("10.77.0.1/24")
@@ -166,7 +166,7 @@ class Obstacles(NetworkTest):
         self.assertIn("10.77.0.1 is not an", self.conditions(daemon.start())["overlay_failed"])
         self.assertIn("a", self.members(daemon, "-o", "early"))
         host.ip("address", "add", "10.77.0.1/24", "dev", "lan")
-        self.becomes(lambda: self.conditions(daemon), {})
+        becomes(lambda: self.conditions(daemon), {})
         self.assertIn("a", self.members(daemon, "-o", "late"))
 
     def test_ports_that_are_still_in_use(self):
@@ -192,7 +192,7 @@ class Obstacles(NetworkTest):
         daemon = self.daemon(self.host(), "a", "--overlay", "demo", "--bind", "10.0.0.0/8")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             manager.bind(str(daemon.folder / "notify"))
-            manager.settimeout(30)
+            manager.settimeout(PATIENCE)
             daemon.variables["NOTIFY_SOCKET"] = manager.getsockname()
             daemon.start()
             self.assertEqual(manager.recv(100), b"READY=1")
@@ -208,7 +208,3 @@ class Obstacles(NetworkTest):
         self.logs(daemon, "waiting up to")
         subprocess.run(["rm", f"/proc/{daemon.process.pid}/root{daemon.state}/filler"], check=True)
         self.logs(daemon, "is ready")
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -4,13 +4,17 @@ import json
 import re
 import shutil
 import time
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from daemons import run
-from discovery import Case, Request
-from harness import Agent, Follower
+import pytest
+
+from harness.agents import Agent, Follower
+from harness.daemons import run
+from harness.discovery import Case, Request
+from harness.waiting import becomes
 from renderers import QUICK, Renderer
+
+pytestmark = pytest.mark.scenario
 
 HOSTS_OF_WEB = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
                 'text = "{{#web}}{{host}} {{/web}}"\n' + QUICK)
@@ -27,7 +31,7 @@ class Admission(Case):
         self.rule("admission", "role", "web", "--service", "web*", "--key-prefix", "web/")
 
     def rule(self, *arguments: object) -> str:
-        return str(self.ok(self.one, *arguments, "--operator-key", self.key)).strip()
+        return str(self.one.ok(*arguments, "--operator-key", self.key)).strip()
 
     def arrive(self, name: str, token: str) -> Agent:
         daemon = Agent("--name", name, "--bind", "127.0.0.1:0", "--join", token,
@@ -38,7 +42,7 @@ class Admission(Case):
 
     def member(self, name: str) -> Agent:
         daemon = self.arrive(name, self.rule("invite", "--role", "web"))
-        self.becomes(lambda: daemon.ask_overlay("GET", "/services").status, 200)
+        becomes(lambda: daemon.ask_overlay("GET", "/services").status, 200)
         self.assertEqual(self.register(daemon, "web"), 200)
         return daemon
 
@@ -50,36 +54,35 @@ class Admission(Case):
         return sorted(each["host"] for each in listed.get("instances", []))
 
     def is_refused(self, daemon: Agent, reason: str) -> None:
-        self.becomes(lambda: reason in self.ok(daemon, "admission"), True)
+        becomes(lambda: reason in daemon.ok("admission"), True)
         self.assertEqual(daemon.ask_overlay("GET", "/state/secret").status // 200, 2)
 
     def test_an_evicted_host_gets_nothing_more(self) -> None:
         two, stolen = self.member("two"), self.member("stolen")
-        self.becomes(lambda: self.hosts(two), ["stolen", "two"])
+        becomes(lambda: self.hosts(two), ["stolen", "two"])
         # Without a reader that it knows of, its drain below would have nobody to ask.
-        self.becomes(lambda: "two" in stolen.run("service", "readers", "web")[1], True)
+        becomes(lambda: "two" in stolen.run("service", "readers", "web")[1], True)
         heard, overheard = Follower(two, "from=oldest"), Follower(stolen, "from=oldest")
         began = time.monotonic()
         # The command goes on to wait for the readers, of which this test is one.
         with ThreadPoolExecutor() as pool:
             evicting = pool.submit(self.rule, "evict", "stolen")
             for daemon in (self.one, two):
-                self.becomes(lambda: (self.hosts(daemon), daemon.status_of("stolen")),
-                             (["two"], None))
+                becomes(lambda: (self.hosts(daemon), daemon.status_of("stolen")), (["two"], None))
             print(f"out of all lists after {time.monotonic() - began:.2f} s")
         self.assertIn("is evicted", evicting.result())
-        self.ok(self.one, "state", "put", "secret", "1")
+        self.one.ok("state", "put", "secret", "1")
         self.one.publish("news", "secret")
-        self.becomes(heard.payloads, ["secret"])
+        becomes(heard.payloads, ["secret"])
         self.is_refused(stolen, "it was evicted")
         self.assertEqual(overheard.payloads(), [])
         self.assertIn("was evicted", stolen.run("state", "put", "web/a", "lost")[2])
-        self.becomes(lambda: self.register(stolen, "web"), 403)
+        becomes(lambda: self.register(stolen, "web"), 403)
         said = stolen.run("service", "drain", "web", "--timeout", "1h")[2]
         self.assertIn("is not admitted", said)
         self.assertIn("it was evicted", stolen.run("rejoin")[2])
-        self.becomes(lambda: stolen.ask("GET", "/v1/ready").status, 503)
-        self.assertIn("stolen was evicted", self.ok(two, "history"))
+        becomes(lambda: stolen.ask("GET", "/v1/ready").status, 503)
+        self.assertIn("stolen was evicted", two.ok("history"))
         self.assertRegex(two.log(), r"stolen \(\w+\) is evicted, by operator")
 
         stolen.stop()
@@ -99,7 +102,7 @@ class Admission(Case):
             each.expect_in("log", "wrote")
         away.stop()
         stolen.ask_overlay("DELETE", "/services/web")
-        self.becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
+        becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
         self.assertEqual(running.read("out"), "any:stolen")
         self.rule("evict", "stolen")
         running.expect("out", "any:")
@@ -110,7 +113,7 @@ class Admission(Case):
         self.member("stolen")
         self.member("two")
         self.register(self.one, "db")
-        self.becomes(lambda: self.hosts(self.one), ["stolen", "two"])
+        becomes(lambda: self.hosts(self.one), ["stolen", "two"])
         config = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
                   'read.db.service = "db"\n'
                   'text = "{{#web}}{{host}} {{/web}}and {{#db}}{{host}}{{/db}}"\n' + QUICK)
@@ -122,7 +125,7 @@ class Admission(Case):
         self.one.ask_overlay("DELETE", "/services/db")
         self.rule("evict", "stolen")
         running.expect("out", "two and one")
-        self.becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
+        becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
         away.start().expect("out", "two and ")
         self.register(self.one, "web")
         running.expect("out", "one two and one")
@@ -131,10 +134,10 @@ class Admission(Case):
         stolen, two = self.member("stolen"), self.member("two")
         renderer = Renderer(self, two, HOSTS_OF_WEB).start()
         renderer.expect("out", "stolen two ")
-        self.becomes(lambda: "renderer" in self.ok(self.one, "service", "readers", "web"), True)
+        becomes(lambda: "renderer" in self.one.ok("service", "readers", "web"), True)
         renderer.stop()
         stolen.ask_overlay("DELETE", "/services/web")
-        self.becomes(lambda: self.hosts(self.one), ["two"])
+        becomes(lambda: self.hosts(self.one), ["two"])
 
         def problems() -> list[str]:
             return [each.get("condition")
@@ -144,13 +147,13 @@ class Admission(Case):
                                           "--timeout", "2s")
             self.assertEqual((code, "is evicted" in out), (5, True), err)
             self.assertRegex(err, r"the eviction holds, but .* renderer web on two")
-        self.becomes(problems, ["eviction_unconfirmed"])
+        becomes(problems, ["eviction_unconfirmed"])
         two.stop()
         two.start()
-        self.becomes(lambda: "eviction_unconfirmed" in two.ask("GET", "/v1/info").text, True)
+        becomes(lambda: "eviction_unconfirmed" in two.ask("GET", "/v1/info").text, True)
         renderer.write("render.toml", HOSTS_OF_WEB.replace("template.web", "template.renamed"))
         renderer.start()
-        self.becomes(problems, [])
+        becomes(problems, [])
         self.assertEqual(renderer.read("out"), "two ")
         self.rule("evict", "stolen")
         self.member("stolen")
@@ -168,7 +171,7 @@ class Admission(Case):
         self.member("stolen")
         renderer = Renderer(self, two, HOSTS_OF_WEB).start()
         renderer.expect("out", "stolen two ")
-        self.becomes(lambda: "renderer" in self.ok(self.one, "service", "readers", "web"), True)
+        becomes(lambda: "renderer" in self.one.ok("service", "readers", "web"), True)
         renderer.stop()
         two.stop()
         self.one.run("evict", "stolen", "--operator-key", self.key, "--timeout", "1s")
@@ -176,16 +179,16 @@ class Admission(Case):
 
         def is_reported() -> bool:
             return "eviction_unconfirmed" in self.one.ask_overlay("GET", "/status").text
-        self.becomes(is_reported, True)
+        becomes(is_reported, True)
         renderer.start()
-        self.becomes(is_reported, False)
+        becomes(is_reported, False)
         self.assertEqual(renderer.read("out"), "two ")
 
     def test_a_reader_misses_a_service_that_was_evicted_while_its_daemon_was_away(self) -> None:
         reader = self.arrive("reader", self.rule("invite"))
-        self.becomes(lambda: reader.ask_overlay("GET", "/services").status, 200)
+        becomes(lambda: reader.ask_overlay("GET", "/services").status, 200)
         self.member("stolen")
-        self.becomes(lambda: '"web"' in reader.ask_overlay("GET", "/status").text, True)
+        becomes(lambda: '"web"' in reader.ask_overlay("GET", "/status").text, True)
         reader.stop()
         self.rule("evict", "stolen")
         reader.start()
@@ -194,21 +197,21 @@ class Admission(Case):
             for name in ("web", "wbe"):
                 Request(reader, f"health/service/{name}?passing").answer()
             return [each["id"] for each in self.one.ask_overlay("GET", "/status").json["problems"]]
-        self.becomes(problems, ["short:web"])
+        becomes(problems, ["short:web"])
 
     def test_a_used_or_expired_invitation_is_refused_with_the_reason(self) -> None:
         short = json.loads(self.rule("invite", "--expires", "1s", "--json"))
         token = self.rule("invite")
         two = self.arrive("two", token)
-        self.becomes(lambda: two.sees("one", "two"), True)
+        becomes(lambda: two.sees("one", "two"), True)
         three = self.arrive("three", token)
         self.is_refused(three, "is used up")
         self.assertIn("is used up", three.run("join", token)[2])
-        self.becomes(lambda: self.one.ask_overlay("GET", "/admission").json["now_ms"]
-                     > short["expires_at_ms"], True)
+        becomes(lambda: self.one.ask_overlay("GET", "/admission").json["now_ms"]
+                > short["expires_at_ms"], True)
         self.is_refused(self.arrive("four", short["token"]), "has expired")
-        self.ok(three, "join", self.rule("invite"), "--timeout", "1m")
-        self.becomes(lambda: two.sees("one", "two", "three"), True)
+        three.ok("join", self.rule("invite"), "--timeout", "1m")
+        becomes(lambda: two.sees("one", "two", "three"), True)
 
     def test_evict_sums_up_a_fleet_and_names_the_invitation_that_is_still_open(self) -> None:
         fleet = self.rule("invite", "--role", "web", "--uses", 9)
@@ -218,14 +221,14 @@ class Admission(Case):
                                 "--ephemeral", "on")
             self.addCleanup(hosts[name].__exit__)
             hosts[name].start()
-            self.becomes(lambda: self.register(hosts[name], "web"), 200)
-        self.becomes(lambda: self.hosts(self.one), sorted(hosts))
+            becomes(lambda: self.register(hosts[name], "web"), 200)
+        becomes(lambda: self.hosts(self.one), sorted(hosts))
         for name in ("ended", "hangs"):
             hosts[name].stop()
-        self.becomes(lambda: self.one.run("retire", "ended")[0], 0)
-        self.becomes(lambda: "(1 gone)" in self.ok(self.one, "admission"), True)
+        becomes(lambda: self.one.run("retire", "ended")[0], 0)
+        becomes(lambda: "(1 gone)" in self.one.ok("admission"), True)
         renewed = json.loads(self.rule("invite", "--role", "web", "--uses", 9, "--json"))["id"]
-        self.becomes(lambda: renewed[:12] in self.ok(hosts["stays"], "admission"), True)
+        becomes(lambda: renewed[:12] in hosts["stays"].ok("admission"), True)
         self.assertEqual(re.findall(r"still open to it.*invitation (\w+)",
                                     self.rule("evict", "stolen", "--dry-run")), [renewed])
         said = self.rule("evict", "stolen")
@@ -238,8 +241,8 @@ class Admission(Case):
         self.assertRegex(self.one.log(),
                          r'audit: submitRulings .*ruling="stolen \(\w+\) is evicted"')
         self.rule("admission", "withdraw", renewed[:12])
-        self.assertIn("no invitation is open", self.ok(self.one, "admission"))
-        self.becomes(lambda: "evicted" in hosts["stolen"].run("record", "set", "a", "b")[2], True)
+        self.assertIn("no invitation is open", self.one.ok("admission"))
+        becomes(lambda: "evicted" in hosts["stolen"].run("record", "set", "a", "b")[2], True)
 
     def test_evict_fails_on_a_daemon_that_reaches_nobody(self) -> None:
         for daemon in (self.member("two"), self.member("stolen")):
@@ -253,9 +256,9 @@ class Admission(Case):
         two = self.arrive("two", wrong)
         self.is_refused(two, "is for another name")
         self.assertEqual(two.ask_overlay("PUT", "/state/a", {"value": "lost"}).status, 503)
-        self.becomes(lambda: self.register(two, "web"), 503)
-        self.ok(two, "join", older, "--timeout", "1m")
-        self.ok(two, "state", "put", "a", "kept")
+        becomes(lambda: self.register(two, "web"), 503)
+        two.ok("join", older, "--timeout", "1m")
+        two.ok("state", "put", "a", "kept")
         self.assertEqual(self.register(two, "web"), 200)
 
     def test_a_rename_waits_for_the_operator(self) -> None:
@@ -263,30 +266,30 @@ class Admission(Case):
         self.addCleanup(two.__exit__)
         (two.folder / "grapevine.toml").write_text('name = "two"')
         two.start()
-        self.becomes(lambda: two.sees("one", "two"), True)
+        becomes(lambda: two.sees("one", "two"), True)
         self.assertEqual(self.register(two, "web"), 200)
         (two.folder / "grapevine.toml").write_text('name = "zwei"')
         code, _, err = two.run("reload")
         own = two.ask_overlay("GET", "/admission").json["self"]
         self.assertEqual((code, f"admit {own} --name zwei" in err), (1, True), err)
         self.rule("admit", own, "--name", "zwei")
-        self.becomes(lambda: two.run("reload")[0], 0)
-        self.becomes(lambda: self.hosts(self.one), ["zwei"])
+        becomes(lambda: two.run("reload")[0], 0)
+        becomes(lambda: self.hosts(self.one), ["zwei"])
 
     def test_a_limited_role_silences_only_its_own_services(self) -> None:
         two, three = self.member("two"), self.arrive("three", self.rule("invite"))
-        self.becomes(lambda: self.register(three, "db"), 200)
+        becomes(lambda: self.register(three, "db"), 200)
         for name in ("web", "pay"):
             run("service", "run", name, "--port", 81, "--", "sh", "-c", "sleep 1; exit 3",
                 GRAPEVINE_STATE=str(three.state))
-            self.becomes(lambda: f"crashed:{name}" in two.ask_overlay("GET", "/status").text, True)
+            becomes(lambda: f"crashed:{name}" in two.ask_overlay("GET", "/status").text, True)
         self.assertIn("the role 'web'", two.run("dismiss", "crashed:pay")[2])
-        self.ok(two, "dismiss", "crashed:web")
+        two.ok("dismiss", "crashed:web")
         self.assertIn('audit: dismissProblem overlay="demo" problem="crashed:web"', two.log())
         three.stop()
-        self.becomes(lambda: two.status_of("three"), "left")
+        becomes(lambda: two.status_of("three"), "left")
         self.assertIn("limited role", two.run("retire", "three")[2])
-        self.becomes(lambda: self.one.run("retire", "three")[0], 0)
+        becomes(lambda: self.one.run("retire", "three")[0], 0)
 
     def test_a_role_limits_services_and_keys(self) -> None:
         two = self.member("two")
@@ -294,21 +297,16 @@ class Admission(Case):
         by_consul = Request(two, "agent/service/register", "PUT", {"Name": "db"}, two.token)
         self.assertEqual(by_consul.answer().status, 403)
         self.assertIn("only keys that begin with web/", two.run("state", "put", "db/url", "x")[2])
-        self.ok(two, "state", "put", "web/color", "red")
-        self.becomes(lambda: self.hosts(self.one), ["two"])
+        two.ok("state", "put", "web/color", "red")
+        becomes(lambda: self.hosts(self.one), ["two"])
         self.rule("admission", "role", "web", "--service", "other", "--force")
-        self.becomes(lambda: self.hosts(self.one) + self.hosts(two), [])
-        self.becomes(lambda: "service_forbidden" in self.one.ask_overlay("GET", "/status").text,
-                     True)
+        becomes(lambda: self.hosts(self.one) + self.hosts(two), [])
+        becomes(lambda: "service_forbidden" in self.one.ask_overlay("GET", "/status").text, True)
         self.rule("admit", "two", "--role", "any")
-        self.becomes(lambda: self.hosts(self.one), ["two"])
+        becomes(lambda: self.hosts(self.one), ["two"])
 
     def test_a_new_member_copies_a_large_map(self) -> None:
         entries = [{"key": f"k{number}", "type": "value", "value": "v"} for number in range(6000)]
-        self.ok(self.one, "state", "load", "-", stdin="\n".join(map(json.dumps, entries)))
+        self.one.ok("state", "load", "-", stdin="\n".join(map(json.dumps, entries)))
         two = self.member("two")
-        self.becomes(lambda: "took a full copy" in two.log(), True)
-
-
-if __name__ == "__main__":
-    unittest.main()
+        becomes(lambda: "took a full copy" in two.log(), True)

@@ -15,11 +15,11 @@ import tempfile
 import threading
 import unittest
 
-from daemons import PATIENCE, SLOW_DEATHS, end_with_parent, environment, run, until
-from harness import KEY, Agent, all_see
+from harness.agents import KEY, Agent, all_see
+from harness.daemons import CHECKOUT, SLOW_DEATHS, end_with_parent, environment, run
+from harness.waiting import PATIENCE, eventually
 from renderers import RenderTest
 
-CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
 RULES = CHECKOUT / "packaging/prometheus/rules.yml"
 EXAMPLE = CHECKOUT / "examples/alerts"
 
@@ -169,7 +169,7 @@ class Group(RenderTest):
         def has_it(daemon):
             found = self.ask("GET", f"/status/services/{service}", daemon=daemon).json
             return expected.items() <= found.items()
-        self.assertTrue(until(lambda: all(map(has_it, self.daemons.values()))), service)
+        eventually(lambda: all(map(has_it, self.daemons.values())), service)
 
     def run_program(self, service):
         program = subprocess.Popen(
@@ -214,7 +214,3 @@ class Group(RenderTest):
         silent.process.send_signal(signal.SIGSTOP)
         self.expect_message(rf"(?s)^ERROR: {first} is dead, .*\n  web has 2 of ",
                             [f"member:{first}"])
-
-
-if __name__ == "__main__":
-    unittest.main()

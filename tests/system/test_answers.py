@@ -6,8 +6,12 @@ import select
 import subprocess
 import unittest
 
-from daemons import (BINARY, FAILED, NO_DEATHS, NOT_FOUND, PATIENCE, USAGE, Daemon, environment,
-                     until)
+import pytest
+
+from harness.daemons import BINARY, FAILED, NOT_FOUND, NO_DEATHS, USAGE, Daemon, environment
+from harness.waiting import PATIENCE, eventually
+
+pytestmark = pytest.mark.alone
 
 ENDLESS = "with recursive n(i) as (select 1 union all select i + 1 from n) select count(*) from n"
 
@@ -19,7 +23,7 @@ class Members(unittest.TestCase):
         """Three members in two datacenters; the last one samples."""
         self.one = self.start("--name", "one", "--overlay", "demo", "--bind", "127.0.0.1:0",
                               *self.detection, "--label", "dc=fra")
-        token = self.ok(self.one.run("invite")).strip()
+        token = self.one.ok("invite").strip()
         self.two = self.start("--name", "two", "--join", token, "--bind", "127.0.0.1:0",
                               *self.detection, "--label", "dc=ams")
         self.three = self.start("--name", "three", "--join", token, "--bind", "127.0.0.1:0",
@@ -28,24 +32,19 @@ class Members(unittest.TestCase):
                                 "--sample-interval", "1s")
         self.all = (self.one, self.two, self.three)
         for daemon in self.all:
-            self.assertTrue(until(lambda d=daemon: self.sql(d, "select count(*) from members "
-                                                               "where status='alive'") == [[3]]))
+            eventually(lambda d=daemon: self.sql(d, "select count(*) from members "
+                                                    "where status='alive'") == [[3]])
 
     def start(self, *arguments):
         daemon = Daemon(*arguments)
         self.addCleanup(daemon.__exit__)
         return daemon.start()
 
-    def ok(self, result):
-        code, out, err = result
-        self.assertEqual(code, 0, err)
-        return out
-
     def sql(self, daemon, statement, *more):
-        return json.loads(self.ok(daemon.run("sql", statement, "--json", *more)))["rows"]
+        return json.loads(daemon.ok("sql", statement, "--json", *more))["rows"]
 
     def counter(self, daemon, name):
-        return json.loads(self.ok(daemon.run("overlay", "show", "demo", "--json")))[
+        return json.loads(daemon.ok("overlay", "show", "demo", "--json"))[
             "counters"][name]
 
     def send_endless(self):
@@ -66,24 +65,24 @@ def answered(connections, seconds):
 class Answers(Members):
     def test_sql_answers_about_all_members_on_each_of_them(self):
         for number, daemon in enumerate(self.all):
-            self.ok(daemon.run("record", "set", "load", str(number + 0.5)))
+            daemon.ok("record", "set", "load", str(number + 0.5))
         statement = ("select label('dc') dc, count(*), avg(record_number('load')) from members "
                      "where status='alive' group by dc")
         for daemon in self.all:
-            self.assertTrue(until(lambda d=daemon: self.sql(d, statement) ==
-                                  [["ams", 2, 2.0], ["fra", 1, 0.5]]))
-        out = self.ok(self.two.run("sql", statement))
+            eventually(lambda d=daemon: self.sql(d, statement) ==
+                       [["ams", 2, 2.0], ["fra", 1, 0.5]])
+        out = self.two.ok("sql", statement)
         self.assertIn("dc   count(*)  avg(record_number('load'))\n", out)
         self.assertIn("ams         2                           2\n", out)
-        out = self.ok(self.two.run("sql", "select name, 'a,b' x from members where name = ?", "-p",
-                                   "one", "--csv"))
+        out = self.two.ok("sql", "select name, 'a,b' x from members where name = ?", "-p",
+                          "one", "--csv")
         self.assertEqual(out.splitlines(), ["name,x", 'one,"a,b"'])
 
     def test_events_of_the_log_are_a_table(self):
-        self.ok(self.one.run("publish", "deploy.done", "12345"))
-        self.assertTrue(until(lambda: self.sql(
+        self.one.ok("publish", "deploy.done", "12345")
+        eventually(lambda: self.sql(
             self.two, "select topic, bytes, m.name from events e join members m on "
-                      "m.id = e.publisher") == [["deploy.done", 5, "one"]]))
+                      "m.id = e.publisher") == [["deploy.done", 5, "one"]])
 
     def test_hostile_sql_is_refused_and_counted_and_the_daemon_goes_on(self):
         for statement, because in ((ENDLESS, "longer than 1000 ms"),
@@ -118,11 +117,11 @@ class Answers(Members):
         # Each runs for a second. If one stopped the protocol, each query would outlast one.
         connections = [self.send_endless() for _ in range(30)]
         for _ in range(40):
-            self.ok(self.two.run("query", "version", "--filter", "name=one", "--timeout", "50s"))
+            self.two.ok("query", "version", "--filter", "name=one", "--timeout", "50s")
         self.assertLess(len(answered(connections, 0)), len(connections))
 
     def test_an_aggregate_follows_a_change_on_another_member(self):
-        self.ok(self.two.run("aggregate", "set", "load", "--function", "sum", "--key", "load"))
+        self.two.ok("aggregate", "set", "load", "--function", "sum", "--key", "load")
         follower = subprocess.Popen(
             [BINARY, "aggregate", "follow", "load", "--json", "--url", self.two.url,
              "--token-file", str(self.two.state / "token")],
@@ -131,7 +130,7 @@ class Answers(Members):
         self.addCleanup(follower.wait)
         self.addCleanup(follower.kill)
         for number in range(1, 6):
-            self.ok(self.one.run("record", "set", "load", str(number)))
+            self.one.ok("record", "set", "load", str(number))
             while True:
                 value = json.loads(follower.stdout.readline())
                 if value["rows"] == [[number]]:
@@ -139,25 +138,25 @@ class Answers(Members):
             self.assertEqual((value["contributors"], value["lacking"]), (1, 2))
 
     def test_samples_come_to_all_members_and_what_stays_is_written_once(self):
-        self.assertTrue(until(lambda: self.sql(
-            self.one, "select value from records where key = 'answer'") == [["42"]]))
-        self.assertTrue(until(lambda: self.sql(
-            self.one, "select name from members where record_number('free') > 0") == [["three"]]))
-        self.assertTrue(until(lambda: self.counter(self.three, "samples_taken_total") >= 6))
+        eventually(lambda: self.sql(
+            self.one, "select value from records where key = 'answer'") == [["42"]])
+        eventually(lambda: self.sql(
+            self.one, "select name from members where record_number('free') > 0") == [["three"]])
+        eventually(lambda: self.counter(self.three, "samples_taken_total") >= 6)
         self.assertLess(self.counter(self.three, "samples_written_total"),
                         self.counter(self.three, "samples_taken_total"))
         self.assertEqual(self.sql(self.three, "select version from records where key = 'answer'"),
                          self.sql(self.one, "select version from records where key = 'answer'"))
 
     def test_aggregates_are_listed_kept_and_removed(self):
-        self.ok(self.two.run("aggregate", "set", "n", "--sql", "select count(*) n from members"))
-        self.assertTrue(until(lambda: "ready" in self.ok(self.two.run("aggregate", "list"))))
+        self.two.ok("aggregate", "set", "n", "--sql", "select count(*) n from members")
+        eventually(lambda: "ready" in self.two.ok("aggregate", "list"))
         self.two.stop()
         self.two.start()
-        self.assertTrue(until(lambda: self.two.run("aggregate", "get", "n")[1] == "n\n3\n"))
+        eventually(lambda: self.two.run("aggregate", "get", "n")[1] == "n\n3\n")
         self.assertEqual(self.two.run("aggregate", "set", "x", "--sql", "select ?")[0], FAILED)
         self.assertEqual(self.two.run("aggregate", "set", "x")[0], USAGE)
-        self.ok(self.two.run("aggregate", "delete", "n"))
+        self.two.ok("aggregate", "delete", "n")
         self.assertEqual(self.two.run("aggregate", "get", "n")[0], NOT_FOUND)
         self.assertEqual(self.two.run("aggregate", "follow", "n")[0], NOT_FOUND)
 
@@ -166,18 +165,14 @@ class Crash(Members):
     detection = ("--profile", "fast")
 
     def test_contributors_are_right_while_a_member_crashes(self):
-        self.ok(self.one.run("aggregate", "set", "free", "--function", "count", "--key", "free"))
+        self.one.ok("aggregate", "set", "free", "--function", "count", "--key", "free")
 
         def shows(contributors, lacking):
-            view = json.loads(self.ok(self.one.run("aggregate", "get", "free", "--json")))
+            view = json.loads(self.one.ok("aggregate", "get", "free", "--json"))
             return (view.get("contributors"), view.get("lacking")) == (contributors, lacking)
-        self.assertTrue(until(lambda: shows(1, 2)))
+        eventually(lambda: shows(1, 2))
         self.three.process.kill()
         self.three.process.wait()
-        self.assertTrue(until(lambda: shows(0, 2)))
+        eventually(lambda: shows(0, 2))
         self.three.start()
-        self.assertTrue(until(lambda: shows(1, 2)))
-
-
-if __name__ == "__main__":
-    unittest.main()
+        eventually(lambda: shows(1, 2))

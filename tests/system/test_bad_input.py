@@ -7,8 +7,9 @@ import subprocess
 import tempfile
 import unittest
 
-from daemons import (BINARY, FAILED, NOT_FOUND, UNREACHABLE, USAGE, Daemon, environment, run,
-                     taken_port)
+from harness.daemons import (BINARY, FAILED, NOT_FOUND, UNREACHABLE, USAGE, Daemon, environment,
+                             run, taken_port)
+from harness.waiting import PATIENCE
 
 KEY = "1:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
@@ -24,7 +25,7 @@ class BadInput(unittest.TestCase):
         config = self.folder / "grapevine.toml"
         config.write_text(text)
         return run("agent", "--config", config, "--state", self.folder / "state", "--http-bind",
-                   "127.0.0.1:0", "--start-patience", "1s", *arguments, timeout=30, **more)
+                   "127.0.0.1:0", "--start-patience", "1s", *arguments, timeout=PATIENCE, **more)
 
     def assert_says(self, result, code, *texts):
         got, _, err = result
@@ -107,7 +108,7 @@ class BadInput(unittest.TestCase):
     def test_full_output(self):
         with open("/dev/full", "w", encoding="ascii") as full:
             done = subprocess.run([BINARY, "version"], stdout=full, stderr=subprocess.PIPE,
-                                  text=True, env=environment(), timeout=30, check=False)
+                                  text=True, env=environment(), timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, FAILED, done.stderr)
         self.assertIn("error: ", done.stderr)
 
@@ -169,7 +170,3 @@ class BadRequests(unittest.TestCase):
 
     def test_missing_key_of_the_record(self):
         self.assert_says(self.daemon.run("record", "get", "none"), NOT_FOUND, "none")
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -4,9 +4,10 @@ import struct
 import subprocess
 import unittest
 
-from daemons import BINARY, NO_DEATHS, environment, until
-from harness import Follower, agents, all_see, cluster
-from renderers import PATIENCE, Renderer
+from harness.agents import Follower, agents, all_see, cluster
+from harness.daemons import BINARY, NO_DEATHS, environment
+from harness.waiting import PATIENCE, eventually
+from renderers import Renderer
 
 HANDLER = '[handler.h]\ncommand = ["sh", "-c", "cat >> inputs"]\nevents = ["job"]\n'
 
@@ -18,7 +19,7 @@ def entry(topic, payload=b""):
 class Batches(unittest.TestCase):
     def pair(self, *more):
         daemons = self.enterContext(agents(cluster(2, *NO_DEATHS, *more, profile="lan")))
-        all_see(daemons, PATIENCE)
+        all_see(daemons)
         return daemons.values()
 
     def follow(self, daemon, query):
@@ -43,7 +44,7 @@ class Batches(unittest.TestCase):
                 for body in (good * 1024, full, entry("t", b"x" * 2**20))]
         self.assertEqual(runs, [[{"sequence": first, "count": count}]
                                 for first, count in ((1, 1024), (1025, 2), (1027, 1))])
-        until(lambda: len(follower.events()) >= 1027, PATIENCE)
+        eventually(lambda: len(follower.events()) >= 1027)
         self.assertEqual([event["sequence"] for event in follower.events()], list(range(1, 1028)))
 
     def test_the_receipt_names_the_events_of_each_channel(self):
@@ -60,7 +61,7 @@ class Batches(unittest.TestCase):
         code, _, error = one.run("publish", "--lines", "t", stdin="c\nd\n" + "x" * (2**20 + 1))
         self.assertEqual(code, 1)
         self.assertRegex(error, "line 3 is longer .* the first 2 lines are published")
-        until(lambda: "d" in follower.payloads(), PATIENCE)
+        eventually(lambda: "d" in follower.payloads())
         self.assertEqual(follower.payloads(), ["a", "", "b", "c", "d"])
 
     def test_lines_wait_while_the_daemon_restarts(self):
@@ -70,13 +71,13 @@ class Batches(unittest.TestCase):
             [BINARY, "publish", "--lines", "t"], stdin=subprocess.PIPE, bufsize=0,
             env=environment(GRAPEVINE_STATE=str(one.state))))
         command.stdin.write(b"a\n")
-        until(follower.payloads, PATIENCE)
+        eventually(follower.payloads)
         one.stop()
         command.stdin.write(b"b\n")
         command.stdin.close()
         one.start()
         self.assertEqual(command.wait(PATIENCE), 0)
-        until(lambda: "b" in follower.payloads(), PATIENCE)
+        eventually(lambda: "b" in follower.payloads())
         self.assertEqual(follower.payloads(), ["a", "b"])
 
     def test_a_flood_larger_than_the_log_loses_nothing_and_runs_no_other_handler(self):
@@ -89,7 +90,3 @@ class Batches(unittest.TestCase):
         render.wait(render.inputs)
         self.assertEqual([(run["reason"], [event["sequence"] for event in run["events"]])
                           for run in render.inputs()], [("events", [200_001])])
-
-
-if __name__ == "__main__":
-    unittest.main()

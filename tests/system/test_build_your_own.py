@@ -19,8 +19,13 @@ import sys
 import tempfile
 from collections.abc import Mapping
 
-from daemons import BINARY, PATIENCE
-from harness import Failed, check, main, wait_until
+import pytest
+
+from harness.claims import check
+from harness.daemons import BINARY
+from harness.waiting import PATIENCE, Failed, eventually
+
+pytestmark = pytest.mark.scenario
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "examples/gossip"
 STEPS = ("step1_push", "step2_fanout", "step3_interest", "step4_pull", "step5_repair")
@@ -155,8 +160,8 @@ def test_datagrams_of_strangers_change_nothing() -> None:
                               text=True) as running:
             assert running.stdout
             first = running.stdout.readline()
-            ports, _ = wait_until(lambda: ports_of(running.pid, 10), PATIENCE,
-                                  f"each member in .{language} has a UDP socket on loopback")
+            ports = eventually(lambda: ports_of(running.pid, 10),
+                               f"each member in .{language} has a UDP socket on loopback")
             with socket.socket(type=socket.SOCK_DGRAM) as stranger:
                 for port in ports:
                     stranger.sendto(b"rumor of a stranger \xff", ("127.0.0.1", int(port)))
@@ -171,7 +176,3 @@ def test_settings_that_cannot_work_are_refused() -> None:
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
             check(done.returncode != 0 and said in done.stderr,
                   f".{language} refuses {name}={value}", done.stderr)
-
-
-if __name__ == "__main__":
-    main(globals())

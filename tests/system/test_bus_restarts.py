@@ -5,9 +5,10 @@ import os
 import signal
 import unittest
 
-from daemons import NO_DEATHS, until
-from harness import KEY, Agent, Follower, all_see, free_port
-from renderers import PATIENCE, Renderer
+from harness.agents import KEY, Agent, Follower, all_see
+from harness.daemons import NO_DEATHS, free_port
+from harness.waiting import eventually
+from renderers import Renderer
 
 JOBS = 1000
 HANDLER = '[handler.h]\ncommand = ["sh", "-c", "cat >> inputs"]\nevents = ["job"]\n'
@@ -41,7 +42,7 @@ class Restarts(unittest.TestCase):
                 "--name", name, "--overlay", "demo", "--key", KEY, "--bind", address, *seeds,
                 *NO_DEATHS, *more))
             seeds += ["--seed", address]
-        all_see(daemons, PATIENCE)
+        all_see(daemons)
         return list(daemons.values())
 
     def handler(self, daemon, more=""):
@@ -54,7 +55,7 @@ class Restarts(unittest.TestCase):
         def words():
             return [item.get("payload") or item.get("cause") or item["type"]
                     for item in list(follower.items)]
-        self.assertTrue(until(lambda: last in words(), PATIENCE), words())
+        eventually(lambda: last in words(), words)
         return words()
 
     def test_a_rolling_restart_runs_each_job_once_and_nothing_else(self):
@@ -139,7 +140,3 @@ class Restarts(unittest.TestCase):
         self.assertEqual(self.story(follower, "publisher_restart"),
                          [large, "last", "publisher_restart"])
         self.assertEqual(one.ask_overlay("GET", "/record").json["items"], [])
-
-
-if __name__ == "__main__":
-    unittest.main()

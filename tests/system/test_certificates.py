@@ -4,11 +4,10 @@ import os
 import pathlib
 import ssl
 import subprocess
-import unittest
 from unittest import mock
 
-import test_probes
-from daemons import until
+from checked import ProbeTest
+from harness.waiting import eventually
 
 NAME = "shop.example.com"
 SIGNER = """[ca]
@@ -26,7 +25,7 @@ commonName = supplied
 """
 
 
-class Certificates(test_probes.ProbeTest):
+class Certificates(ProbeTest):
     def start(self, *arguments: str, http_bind: str = "127.0.0.1:0") -> None:
         self.trusted = self.files / ".trusted"
         self.trusted.touch()
@@ -94,10 +93,6 @@ class Certificates(test_probes.ProbeTest):
         self.assertLess(bytes_read() - before, len(bundle))
         self.trusted.write_text("")
         # A run that began before the change can give the first result.
-        self.assertTrue(until(lambda: "self-signed certificate" in self.result("shop")[1]))
+        eventually(lambda: "self-signed certificate" in self.result("shop")[1])
         self.trusted.write_text(bundle)
-        self.assertTrue(until(lambda: self.result("shop")[0] == "passing"))
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)
+        eventually(lambda: self.result("shop")[0] == "passing")

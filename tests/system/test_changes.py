@@ -4,7 +4,7 @@ clients at once, and the daemon is ended and started in between: it ends only wh
 Run with a daemon that has sanitizers, this finds what threads do to each other. For an hour, or as
 many seconds as GRAPEVINE_SOAK_SECONDS says:
 
-    GRAPEVINE_SOAK=1 GRAPEVINE_BINARY=build/tsan/grapevine python3 tests/system/test_changes.py
+    GRAPEVINE_SOAK=1 GRAPEVINE_BINARY=build/tsan/grapevine pytest-3 tests/system/test_changes.py
 """
 
 import collections
@@ -15,8 +15,14 @@ import signal
 import threading
 import time
 
-from daemons import PATIENCE
-from harness import KEY, SEED, SOAK, Failed, agents, check, free_port, main, tell, wait_until
+import pytest
+
+from harness.agents import KEY, agents
+from harness.claims import SEED, SOAK, check, tell
+from harness.daemons import free_port
+from harness.waiting import PATIENCE, Failed, eventually
+
+pytestmark = [pytest.mark.scenario, pytest.mark.sanitized]
 
 SECONDS = int(os.environ.get("GRAPEVINE_SOAK_SECONDS", "3600")) if SOAK else 12
 NAMES = ["a", "b", "c"]  # Few, so that successors meet their predecessors.
@@ -34,7 +40,7 @@ class Client(threading.Thread):
         self.answers = collections.Counter()
 
     def ask(self, method, path, body=None, agent=None):
-        answer = (agent or self.agent).ask(method, path, body, timeout=30)
+        answer = (agent or self.agent).ask(method, path, body, timeout=PATIENCE)
         self.answers[f"{method} {answer.status}"] += 1
         if answer.status >= 300 and answer.status not in REFUSALS:
             raise Failed(f"{method} {path} {body}: {answer.status} {answer.text}")
@@ -105,8 +111,8 @@ def restart(agent, dice):
     agent.launch()
     time.sleep(dice.random() * 0.3)
     agent.process.send_signal(signal.SIGTERM)
-    check_end(agent, agent.process.wait(30))
-    agent.start(patience=60)
+    check_end(agent, agent.process.wait(PATIENCE))
+    agent.start()
 
 
 def check_end(agent, code):
@@ -145,7 +151,7 @@ def test_random_changes_end_no_daemon():
             reloads += 1
         for client in clients:
             client.is_over = True
-            client.join(60)
+            client.join(PATIENCE)
             if client.failure:
                 raise client.failure
         answers = sum((client.answers for client in clients), collections.Counter())
@@ -154,7 +160,7 @@ def test_random_changes_end_no_daemon():
 
         # Two that were given the same port while one of them had left cannot both start again.
         for name in NAMES:
-            agent.ask("DELETE", f"/v1/overlays/{name}", timeout=30)
+            agent.ask("DELETE", f"/v1/overlays/{name}", timeout=PATIENCE)
         names = rewrite(agent, dice, file_ports)
         agent.process.send_signal(signal.SIGHUP)
 
@@ -162,12 +168,8 @@ def test_random_changes_end_no_daemon():
             overlays = agent.ask("GET", "/v1/overlays").json["overlays"]
             return sorted(o["name"] for o in overlays if o["state"] == "running")
 
-        wait_until(lambda: running() == sorted(names), 30, "the overlays of the file run")
-        wait_until(lambda: agent.ask("GET", "/v1/ready").status == 200, 30, "it is ready")
+        eventually(lambda: running() == sorted(names), "the overlays of the file run", seconds=30)
+        eventually(lambda: agent.ask("GET", "/v1/ready").status == 200, "it is ready", seconds=30)
         for daemon in daemons.values():
             check_end(daemon, daemon.stop(patience=30))
         check(True, "after all of it the daemons end as asked")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -15,21 +15,19 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import urllib.request
 
-from daemons import end_with_parent, run
-from discovery import PATIENCE, Case, Request, dig
-from pages import CHECKOUT
+import pytest
 
-SKIPPED = 77
+from harness.daemons import CHECKOUT, end_with_parent, run
+from harness.discovery import ADD_ADDRESSES, BUILT, ONE, SOURCES, THREE, TWO, Case, Request, dig
+from harness.waiting import PATIENCE, becomes
+
+pytestmark = pytest.mark.isolated(ADD_ADDRESSES)
+
 WITH_ALL = os.environ.get("GRAPEVINE_CLIENTS") == "all"
-SOURCES = CHECKOUT / "tests/clients"
-BUILT = CHECKOUT / "build/clients"
-IN_NAMESPACE = "CLIENTS_IN_NAMESPACE"
 NAME = "web.service.grapevine.internal"
-ONE, TWO, THREE = "192.0.2.1", "192.0.2.2", "192.0.2.3"
 
 
 def example(page, first_word):
@@ -69,7 +67,7 @@ class Clients(Case):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
         def look():
-            with opener.open(f"http://127.0.0.1:{port}/api/v1/targets", timeout=10) as answer:
+            with opener.open(f"http://127.0.0.1:{port}/api/v1/targets", timeout=PATIENCE) as answer:
                 targets = json.load(answer)["data"]["activeTargets"]
             found = [each["discoveredLabels"] for each in targets if each["labels"]["job"] == "web"]
             # With consul_sd, failing instances stay targets.
@@ -129,20 +127,16 @@ class Clients(Case):
         self.start_follower("Java", "java", "-cp", f"{BUILT}/java/*", SOURCES / "java/Follow.java")
 
     def all_see(self, what, wanted):
-        end = time.monotonic() + 2 * PATIENCE
-        for name, look in self.looks.items():
-            while True:
-                if name in self.processes:
-                    self.assertIsNone(self.processes[name].poll(), self.log(name))
-                try:
-                    seen = look()
-                except OSError as failure:  # It is still starting.
-                    seen = failure
-                if seen == wanted:
-                    break
-                self.assertLess(time.monotonic(), end,
-                                f"{what}: {name} has {seen}\n{self.log(name)}")
-                time.sleep(0.1)
+        def seen_by(name):
+            if name in self.processes:
+                self.assertIsNone(self.processes[name].poll(), self.log(name))
+            try:
+                return self.looks[name]()
+            except OSError as failure:  # It is still starting.
+                return failure
+
+        for name in self.looks:
+            becomes(lambda: seen_by(name), wanted, lambda: f"{what}: {name}\n{self.log(name)}", 120)
         print(f"  ok    {what}: {', '.join(self.looks)}", flush=True)
 
     def test_each_client_follows_the_life_of_a_service(self):
@@ -150,9 +144,9 @@ class Clients(Case):
         one = self.start("one", "--consul-bind", "--dns-bind", "--consul-anonymous", "publish",
                          bind=f"{ONE}:9471", beside=two)
         three = self.start("three", bind=f"{THREE}:9471", beside=one)
-        self.ok(two, "service", "register", "web", "--port", 80)
-        self.ok(one, "service", "wait", "web")
-        self.becomes(lambda: len(Request(one, "catalog/nodes").answer().json), 3)
+        two.ok("service", "register", "web", "--port", 80)
+        one.ok("service", "wait", "web")
+        becomes(lambda: len(Request(one, "catalog/nodes").answer().json), 3)
         self.looks["dig"] = lambda: set(dig(one, "+short", NAME).split())
         self.start_glibc(one)
         self.start_haproxy()
@@ -164,7 +158,7 @@ class Clients(Case):
         self.all_see("the start", {TWO})
 
         application = self.serve(THREE)
-        self.ok(three, "service", "register", "web", "--port", application.server_port,
+        three.ok("service", "register", "web", "--port", application.server_port,
                 "--http", "/")
         self.all_see("a registration", {TWO, THREE})
         application.status = 500
@@ -176,8 +170,8 @@ class Clients(Case):
         three.kill()
         self.all_see("a dead host", {TWO})
         one.stop()
-        one.start(PATIENCE)
-        self.ok(one, "service", "register", "web", "--port", 80)
+        one.start()
+        one.ok("service", "register", "web", "--port", 80)
         self.all_see("a change after a restart of the daemon", {ONE, TWO})
         for name in self.followers:
             self.assertTrue(all(TWO in seen for seen in self.history(name)),
@@ -189,13 +183,13 @@ class Clients(Case):
         label, = re.findall(r"`(traefik\S+weight)`",
                             (CHECKOUT / "docs/guide/containers.md").read_text())
         for name, weight in (("stable", 9), ("canary", 1)):
-            self.ok(one, "service", "register", "web", "--id", name, "--tag", f"{label}={weight}",
-                    "--port", self.serve(ONE, {"/": name}).server_port,
+            one.ok("service", "register", "web", "--id", name, "--tag", f"{label}={weight}",
+                   "--port", self.serve(ONE, {"/": name}).server_port,
                     "--tag", "traefik.enable=true",
                     "--tag", "traefik.http.routers.web.rule=Path(`/`)")
         self.launch("traefik", BUILT / "programs/bin/traefik", "--configFile",
                     self.write("traefik.yml", example("containers.md", "entryPoints")))
-        self.becomes(lambda: subprocess.run(
+        becomes(lambda: subprocess.run(
             ["curl", "--silent", "--noproxy", "*", *["127.0.0.1:8000"] * 20], text=True,
             capture_output=True, check=False).stdout.count("canary"), 2)
 
@@ -203,7 +197,7 @@ class Clients(Case):
         one = self.start("one", "--dns-bind", f"{ONE}:0", "--dns-networks", f"{TWO}/32",
                          "--consul-bind", f"{ONE}:0")
         question = ("one.node.grapevine.internal", "+nocookie")
-        self.becomes(lambda: dig(one, *question, "+short", "+ignore"), "127.0.0.1\n")
+        becomes(lambda: dig(one, *question, "+short", "+ignore"), "127.0.0.1\n")
         shown = dig(one, *question, "-b", TWO, "+ignore", "+qr")
         self.assertRegex(shown, r"(?s)QUERY SIZE: (\d+)\n.*flags: qr aa tc.*rcvd: \1\n")
         self.assertEqual(dig(one, *question, "-b", TWO, "+short"), "127.0.0.1\n", "over TCP")
@@ -219,22 +213,3 @@ class Clients(Case):
                 body = {"Name": "web", "Check": {**check, "Interval": "1s"}}
                 answer = Request(one, "agent/service/register", "PUT", body, token).answer()
                 self.assertEqual(answer.status, status, answer.body)
-
-
-def enter_namespace():
-    if IN_NAMESPACE not in os.environ:
-        unshare = ["unshare", "--net", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
-        if subprocess.run([*unshare, "true"], check=False).returncode != 0:
-            print("SKIPPED: it takes root, or user namespaces, to make a network")
-            sys.exit(SKIPPED)
-        os.environ[IN_NAMESPACE] = "1"
-        os.environ["PATH"] += ":/usr/sbin"
-        os.execvp("unshare", [*unshare, sys.executable, *sys.argv])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    for number in range(1, 5):
-        subprocess.run(["ip", "address", "add", f"192.0.2.{number}/32", "dev", "lo"], check=True)
-
-
-if __name__ == "__main__":
-    enter_namespace()
-    unittest.main()

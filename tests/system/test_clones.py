@@ -6,12 +6,12 @@ The tests mostly wait, so each runs in a process of its own, all at once.
 import os
 import shutil
 import signal
-import sys
 
-import clocks
-from daemons import until
-from harness import Follower, all_see, check, end, main
-from test_lists import Host, Overlay, becomes, run_in_parallel
+from harness import clocks
+from harness.agents import Follower, all_see, end
+from harness.claims import check
+from harness.overlays import Overlay, agent_with_files
+from harness.waiting import becomes, eventually
 
 
 def copy_state(host, target):
@@ -25,15 +25,15 @@ def copy_state(host, target):
 
 
 def clone(overlay, original, name, *flags):
-    host = Host(name, overlay.folder / name, *overlay.flags, *flags)
+    host = agent_with_files(name, overlay.folder / name, *overlay.flags, *flags)
     copy_state(original, host.state)
     overlay.callback(end, host)
     return host
 
 
 def has(host, condition):
-    check(until(lambda: condition in host.conditions()), f"{host.name} reports {condition}",
-          host.conditions())
+    eventually(lambda: condition in host.conditions(),
+               lambda: (f"{host.name} reports {condition}", host.conditions()))
 
 
 def check_events_arrive(publishers, reader):
@@ -112,10 +112,3 @@ def test_a_restored_copy_keeps_its_identity_and_says_what_is_lost():
         becomes(lambda: host.value("color"), "green", "the shared map comes back")
         all_see(overlay.hosts)
         check_events_arrive([host], seed)
-
-
-if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        main(globals())
-    elif not run_in_parallel([name for name in list(globals()) if name.startswith("test_")]):
-        sys.exit(1)

@@ -10,26 +10,29 @@ import functools
 import json
 import pathlib
 import shutil
-import sys
 import tempfile
 import time
 import tomllib
 import unittest
 
+import pytest
+
+import consul_answers
+import differences as compare
+import library_names
+import rendering
+import surface
+from client import Client
+from harness import clocks
+from harness.agents import end
+from harness.daemons import BINARY, run
+from station import Address
+
+pytestmark = pytest.mark.scenario
+
 COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
-sys.path.insert(0, str(COMPATIBILITY))
 
 # pylint: disable=wrong-import-position
-import clocks                                       # noqa: E402
-import consul_answers                               # noqa: E402
-import differences as compare                       # noqa: E402
-import library_names                                # noqa: E402
-import rendering                                    # noqa: E402
-import surface                                      # noqa: E402
-from client import Client                           # noqa: E402
-from daemons import BINARY, run                     # noqa: E402
-from harness import end                             # noqa: E402
-from station import Address                         # noqa: E402
 
 RELEASES = sorted(path.parent for path in COMPATIBILITY.glob("*/expected.json"))
 CORRECTIONS = tomllib.loads((COMPATIBILITY / "corrections.toml").read_text()).get("correction", [])
@@ -43,7 +46,7 @@ release = "{release}"
 difference = {difference}
 reason = "..."
 
-replay: GRAPEVINE_BINARY={binary} python3 tests/system/test_compatibility.py"""
+replay: GRAPEVINE_BINARY={binary} pytest-3 tests/system/test_compatibility.py"""
 
 
 def read(release, name):
@@ -408,7 +411,3 @@ class Comparison(unittest.TestCase):
         self.assertEqual(list(compare.value_differences({"a": [1]}, {"a": [2, 1], "b": 1}, "")), [])
         old, new = surface.fields([{"a": 1}]), surface.fields([{"a": 2, "b": None}])
         self.assertEqual(list(compare.field_differences("", old, new)), [])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -5,7 +5,12 @@ import pathlib
 import tempfile
 import unittest
 
-from daemons import NO_DEATHS, SLOW_DEATHS, Daemon, run, until
+import pytest
+
+from harness.daemons import NO_DEATHS, SLOW_DEATHS, Daemon, run
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.alone
 
 
 class Config(unittest.TestCase):
@@ -21,7 +26,7 @@ class Config(unittest.TestCase):
             self.start("--name", f"m{n}", "--join", token, "--bind", "127.0.0.1:0", *detection)
             for n in (1, 2, 3)]
         for daemon in self.daemons:
-            self.assertTrue(until(lambda d=daemon: self.overlay(d)["members_alive"] == 4))
+            eventually(lambda d=daemon: self.overlay(d)["members_alive"] == 4)
 
     def start(self, *arguments):
         daemon = Daemon(*arguments)
@@ -57,14 +62,12 @@ class Config(unittest.TestCase):
         self.assertEqual(self.daemons[0].run("config", "propose", "rumor_k=5")[0], 2)
         # This trial lasts for hours, so only the canaries run it.
         self.ok(self.propose("retention_age=20m", interval_ms=3_600_000))
-        self.assertTrue(until(lambda: all(self.config(daemon)["stage"] == "canary"
-                                          for daemon in self.daemons)))
-        self.assertTrue(until(lambda: {self.config(daemon)["running"]
-                                       for daemon in self.daemons} == {0, 1}))
+        eventually(lambda: all(self.config(daemon)["stage"] == "canary" for daemon in self.daemons))
+        eventually(lambda: {self.config(daemon)["running"] for daemon in self.daemons} == {0, 1})
         self.ok(self.daemons[0].run("config", "return"))
-        self.assertTrue(until(lambda: self.all_run(0)))
+        eventually(lambda: self.all_run(0))
         self.ok(self.propose("retention_age=10m", "profile=lan"))
-        self.assertTrue(until(lambda: self.all_run(2)))
+        eventually(lambda: self.all_run(2))
         lines = self.ok(self.daemons[1].run("query", "config", "--json", "--timeout",
                                             "50s")).splitlines()
         answers = [json.loads(json.loads(line)["payload"]) for line in lines
@@ -76,11 +79,11 @@ class Config(unittest.TestCase):
         self.daemons[3].stop()
         self.daemons[3].start()
         self.assertEqual(self.config(self.daemons[3])["running"], 2)
-        self.assertTrue(until(lambda: self.overlay(self.daemons[3])["members_alive"] == 4))
+        eventually(lambda: self.overlay(self.daemons[3])["members_alive"] == 4)
         # Nobody needs the operator's key to go back.
         page = self.ok(self.daemons[2].run("config", "return"))
         self.assertIn("returned", page)
-        self.assertTrue(until(lambda: self.all_run(0)))
+        eventually(lambda: self.all_run(0))
         self.assertEqual(self.daemons[2].run("config", "return")[0], 1)
         self.assertEqual(self.overlay(self.daemons[2])["profile"], "fast")
 
@@ -91,29 +94,23 @@ class Config(unittest.TestCase):
             sent = self.overlay(daemon)["counters"]["sent_bytes_total"]
             return 1000 * sent / json.loads(self.ok(daemon.run("info", "--json")))["uptime_ms"]
         # The join counts for the rate before the trial. The setting makes it 9 kB/s.
-        self.assertTrue(until(lambda: max(map(bytes_per_second, self.daemons)) < 900))
+        eventually(lambda: max(map(bytes_per_second, self.daemons)) < 900)
         self.ok(self.propose("phi_interval=20ms", "phi_monitors=3"))
-        self.assertTrue(until(lambda: self.config(self.daemons[0])["stage"] != "canary"))
+        eventually(lambda: self.config(self.daemons[0])["stage"] != "canary")
         self.assertEqual(self.config(self.daemons[0])["stage"], "returned")
-        self.assertTrue(until(
-            lambda: "--allow-traffic" in self.ok(self.daemons[0].run("config", "status"))))
+        eventually(lambda: "--allow-traffic" in self.ok(self.daemons[0].run("config", "status")))
         self.ok(self.propose("phi_interval=20ms", "--allow-traffic", interval_ms=1000))
-        self.assertTrue(until(lambda: self.all_run(2)))
+        eventually(lambda: self.all_run(2))
 
     def test_a_canary_that_is_killed_takes_the_setting_with_it(self):
         self.make(SLOW_DEATHS)
         self.ok(self.propose("retention_age=10m", interval_ms=8000))
-        self.assertTrue(until(lambda: any(
-            member["health"] == "well" for member in self.config(self.daemons[0])["members"])))
+        eventually(lambda: any(
+            member["health"] == "well" for member in self.config(self.daemons[0])["members"]))
         victim = next(member["name"] for member in self.config(self.daemons[0])["members"]
                       if member["is_canary"])
         rest = [daemon for number, daemon in enumerate(self.daemons) if f"m{number}" != victim]
         next(daemon for daemon in self.daemons if daemon not in rest).stop(9)
-        self.assertTrue(until(lambda: all(self.config(daemon)["stage"] == "returned"
-                                          for daemon in rest)))
+        eventually(lambda: all(self.config(daemon)["stage"] == "returned" for daemon in rest))
         self.assertTrue(all(self.config(daemon)["running"] == 0 for daemon in rest))
-        self.assertTrue(until(lambda: "vanished" in self.ok(rest[0].run("config", "status"))))
-
-
-if __name__ == "__main__":
-    unittest.main()
+        eventually(lambda: "vanished" in self.ok(rest[0].run("config", "status")))

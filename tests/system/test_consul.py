@@ -5,11 +5,15 @@ import pathlib
 import resource
 import signal
 import socket
-import unittest
 
-from daemons import FAILED, NOT_FOUND
-from discovery import PATIENCE, Case, Request
-from harness import Agent
+import pytest
+
+from harness.agents import Agent
+from harness.daemons import FAILED, NOT_FOUND
+from harness.discovery import Case, Request
+from harness.waiting import PATIENCE, becomes
+
+pytestmark = pytest.mark.sanitized
 
 CONSUL = ("--consul-bind", "127.0.0.1:0", "--consul-anonymous", "publish")
 
@@ -47,25 +51,25 @@ class Services(Base):
         self.register("web", Tags=[text], Meta={"about": text},
                       Check={"Name": text, "TTL": "1h", "Status": "passing"})
         self.ask("PUT", "agent/check/fail/service:web?note=one%0A%09two%1B%5B2J")
-        self.becomes(lambda: self.health("web"), ["critical"])
+        becomes(lambda: self.health("web"), ["critical"])
         self.assertEqual(self.get("agent/checks")["service:web"]["Output"], text)
         self.assertEqual(self.get("catalog/services")["web"], [text])
         for command in (["show", "web"], ["list"], ["results", "web"]):
-            self.assertNotRegex(self.ok(self.one, "service", *command), "\x1b|\n\ttwo")
+            self.assertNotRegex(self.one.ok("service", *command), "\x1b|\n\ttwo")
 
     def test_a_note_can_be_a_long_stack_trace(self):
         self.register("web", Check={"TTL": "1h", "Status": "passing"})
         path = "agent/check/fail/service:web?note=".ljust(32 * 1024 - len("/v1/"), "x")
         self.ask("PUT", path + "x", status=414)
         self.ask("PUT", path)
-        self.becomes(lambda: self.health("web"), ["critical"])
+        becomes(lambda: self.health("web"), ["critical"])
 
     def test_filters_see_no_mesh_and_no_peers(self):
         self.register("web")
         for expression, count in (("Service.PeerName==``%0Aand%09Node.PeerName==``", 1),
                                   ("Service.Connect.Native==false", 1),
                                   ("Service.Proxy.DestinationServiceName==web", 0)):
-            self.becomes(lambda: len(self.get(f"health/service/web?filter={expression}")), count)
+            becomes(lambda: len(self.get(f"health/service/web?filter={expression}")), count)
         self.assertEqual(self.get("agent/version")["HumanVersion"],
                          self.get("agent/self")["Config"]["Version"])
 
@@ -73,7 +77,7 @@ class Services(Base):
         odd = '<b>"\\ü'
         self.register("web", ID="web/1", Port=80, Tags=[odd], Meta={odd: odd},
                       Check={"TTL": "1h", "Status": "passing"})
-        self.becomes(lambda: self.health("web"), ["passing"])
+        becomes(lambda: self.health("web"), ["passing"])
         for service in (self.get("agent/services")["web/1"], self.get("agent/service/web/1"),
                         self.get("agent/health/service/id/web/1")["Service"],
                         self.get("agent/health/service/name/web")[0]["Service"],
@@ -90,15 +94,15 @@ class Services(Base):
         self.assertEqual([member["Status"] for member in self.get("agent/members")], [1])
         self.assertEqual(self.get("status/peers"), [self.get("status/leader")])
         self.assertEqual(self.get("catalog/datacenters"), ["demo"])
-        self.assertIn("web/1", self.ok(self.one, "service", "show", "web"))
+        self.assertIn("web/1", self.one.ok("service", "show", "web"))
         self.ask("PUT", "agent/service/deregister/web/1")
         self.ask("PUT", "agent/service/deregister/web/1", status=404)
-        self.becomes(lambda: self.get("catalog/services"), {"consul": []})
+        becomes(lambda: self.get("catalog/services"), {"consul": []})
 
     def test_only_a_deregistration_through_this_api_ends_a_drain(self):
         self.register("cron")
         self.ask("PUT", "agent/service/maintenance/cron?enable=true")
-        self.ok(self.one, "service", "deregister", "cron")
+        self.one.ok("service", "deregister", "cron")
         self.register("cron")
         self.assertIn("_service_maintenance:cron", self.get("agent/checks"))
         self.ask("PUT", "agent/service/deregister/cron")
@@ -118,16 +122,15 @@ class Services(Base):
             answer = self.ask("GET", "agent/health/service/id/job?format=text", status=status)
             is_out = path.endswith("enable=true")
             self.assertEqual(answer.body.decode(), "maintenance" if is_out else health)
-            self.becomes(lambda: self.health("job"), ["passing", health] if is_out else [health])
+            becomes(lambda: self.health("job"), ["passing", health] if is_out else [health])
         self.ask("PUT", "agent/check/pass/service:none", status=404)
         self.ask("PUT", "agent/check/warn/service:job?note=slow")
-        self.becomes(lambda: self.get("health/checks/job")[0]["Output"], "slow")
+        becomes(lambda: self.get("health/checks/job")[0]["Output"], "slow")
         self.assertIn("the checks of job warn", self.one.run("status")[1])
         self.ask("PUT", "agent/check/register", {"Name": "disk", "TTL": "1h"})
         self.ask("PUT", "agent/check/fail/disk?note=full")
-        self.assertNotIn("_check", self.ok(self.one, "service", "drain"))
-        self.becomes(lambda: "check of the host is critical: full" in self.one.run("status")[1],
-                     True)
+        self.assertNotIn("_check", self.one.ok("service", "drain"))
+        becomes(lambda: "check of the host is critical: full" in self.one.run("status")[1], True)
 
     def test_checks_are_added_kept_and_removed(self):
         self.register("job", Check={"TTL": "1h"})
@@ -152,13 +155,13 @@ class Services(Base):
         self.ask("PUT", "agent/check/fail/db?note=refused")
         self.register("large", status=400, Tags=["x" * 4096, "y" * 4096])
         self.one.stop()
-        self.one.start(PATIENCE)
+        self.one.start()
         own = self.get("agent/service/_app:v1")
         self.one = self.start("two", *CONSUL, beside=self.one)
-        self.becomes(lambda: [(check["CheckID"], check["Name"], check["Notes"], check["Status"],
-                               check["Output"]) for check in self.get("health/checks/_APP:v1")],
-                     [("service:_app:v1:1", "ready", "two\nlines", "passing", ""),
-                      ("db", "Service '_app:v1' check", "", "critical", "refused")])
+        becomes(lambda: [(check["CheckID"], check["Name"], check["Notes"], check["Status"],
+                          check["Output"]) for check in self.get("health/checks/_APP:v1")],
+                [("service:_app:v1:1", "ready", "two\nlines", "passing", ""),
+                 ("db", "Service '_app:v1' check", "", "critical", "refused")])
         for service in (own, self.get("health/service/_app:v1")[0]["Service"],
                         self.get("catalog/node-services/one")["Services"][0]):
             self.assertEqual({key: service[key] for key in given}, given)
@@ -167,7 +170,7 @@ class Services(Base):
 
     def test_checks_and_maintenance_of_a_node_count_for_its_services_on_other_hosts(self):
         two = self.start("two", *CONSUL, beside=self.one)
-        self.ok(self.one, "service", "register", "web", "--port", "80")
+        self.one.ok("service", "register", "web", "--port", "80")
 
         def seen():
             checks = Request(two, "health/node/one").answer().json
@@ -185,12 +188,12 @@ class Services(Base):
             self.assertEqual({name: check["Status"]
                               for name, check in self.get("agent/checks").items()}, checks)
             self.assertEqual(set(self.get("agent/services")), {"web"})
-            self.becomes(seen, (passing, checks))
+            becomes(seen, (passing, checks))
 
     def test_coordinates_are_those_of_the_members(self):
         self.start("two", beside=self.one)
-        self.becomes(lambda: {entry["Node"]: len(entry["Coord"]["Vec"])
-                              for entry in self.get("coordinate/nodes")}, {"one": 8, "two": 8})
+        becomes(lambda: {entry["Node"]: len(entry["Coord"]["Vec"])
+                         for entry in self.get("coordinate/nodes")}, {"one": 8, "two": 8})
         self.assertEqual([entry["Node"] for entry in self.get("coordinate/node/two")], ["two"])
         self.assertEqual(self.get("coordinate/datacenters")[0]["Coordinates"][0]["Node"],
                          "one.demo")
@@ -200,9 +203,9 @@ class Services(Base):
         server = self.serve()
         self.register("web", Check={"HTTP": f"http://127.0.0.1:{server.server_port}/",
                                     "Interval": "1s"})
-        self.becomes(lambda: self.health("web"), ["passing"])
+        becomes(lambda: self.health("web"), ["passing"])
         server.status = 429
-        self.becomes(lambda: self.health("web"), ["warning"])
+        becomes(lambda: self.health("web"), ["warning"])
 
     def test_after_a_restart_the_first_answer_is_complete_and_its_index_higher(self):
         self.register("web", Check={"TTL": "1h", "Status": "passing"})
@@ -210,17 +213,17 @@ class Services(Base):
         other = self.one
         self.one = self.start("two", *CONSUL, beside=other)
         self.register("job", Check={"TTL": "1h", "DeregisterCriticalServiceAfter": "2m"})
-        self.becomes(lambda: self.health("web"), ["passing"])
+        becomes(lambda: self.health("web"), ["passing"])
         before = self.ask("GET", "health/service/web")
         waiting = self.block("kv/none?")
-        self.becomes(self.waiting, 1)
+        becomes(self.waiting, 1)
         self.one.stop()
         self.assertEqual(waiting.answer().status, 500)
         other.process.send_signal(signal.SIGSTOP)
         try:
-            self.one.start(PATIENCE)
+            self.one.start()
             waiting = Request(self.one, f"health/service/web?index={before.index}")
-            self.becomes(self.waiting, 1)
+            becomes(self.waiting, 1)
         finally:
             other.process.send_signal(signal.SIGCONT)
         after = waiting.answer()
@@ -238,7 +241,7 @@ class Services(Base):
         self.register("web", status=403)
         self.register("web", token=self.one.token)
         waiting = self.block("kv/a?dc=first")
-        self.becomes(self.waiting, 1)
+        becomes(self.waiting, 1)
         self.one.ask("DELETE", "/v1/overlays/first")
         self.assertIn(waiting.answer().status, (500, 503))
         self.get("kv/a?dc=first", status=500)
@@ -252,20 +255,20 @@ class Blocking(Base):
         index = self.ask("GET", "health/service/s0").index
         requests = [Request(self.one, f"health/service/s{number % 100}?index={index}")
                     for number in range(1000)]
-        self.becomes(self.waiting, 1000)
+        becomes(self.waiting, 1000)
         self.register("s7")
         for request in requests[7::100]:
             self.assertEqual(request.answer().json[0]["Service"]["ID"], "s7")
         self.assertEqual(self.waiting(), 990)
         for request in requests:
             request.connection.close()
-        self.becomes(self.waiting, 0)
+        becomes(self.waiting, 0)
 
     def test_a_wait_for_a_hash_ends_when_the_service_changes(self):
         self.register("web", Port=1)
         known = self.ask("GET", "agent/service/web").getheader("X-Consul-ContentHash")
         waiting = Request(self.one, f"agent/service/web?hash={known}")
-        self.becomes(self.waiting, 1)
+        becomes(self.waiting, 1)
         self.register("other")
         self.register("web", Port=2)
         self.assertEqual(waiting.answer().json["Port"], 2)
@@ -273,7 +276,7 @@ class Blocking(Base):
     def test_an_event_ends_the_wait_on_the_hosts_that_it_is_for(self):
         two = self.start("two", *CONSUL, beside=self.one)
         self.register("web", Tags=["blue"])
-        self.becomes(lambda: len(Request(two, "catalog/service/web").answer().json), 1)
+        becomes(lambda: len(Request(two, "catalog/service/web").answer().json), 1)
         waiting = self.block("event/list?name=deploy")
         Request(two, "event/fire/deploy?service=web&tag=red", "PUT").answer()
         fired = Request(two, "event/fire/deploy?service=web&tag=blue", "PUT", "v2").answer().json
@@ -282,10 +285,10 @@ class Blocking(Base):
         self.assertEqual(Request(two, "event/list").answer().json, [])
         self.ask("PUT", "event/fire/old")
         two.stop()
-        two.start(PATIENCE)
+        two.start()
         self.ask("PUT", "event/fire/new")
-        self.becomes(lambda: [event["Name"] for event in Request(two, "event/list").answer().json],
-                     ["new"])
+        becomes(lambda: [event["Name"] for event in Request(two, "event/list").answer().json],
+                ["new"])
 
     def test_a_connection_serves_further_requests_after_a_wait(self):
         index = self.ask("GET", "health/service/web").index
@@ -300,29 +303,29 @@ class Blocking(Base):
                 while heard.count(b"\r\n\r\n[]") < at_once:
                     heard += connection.recv(4096) or self.fail(f"closed after {heard}")
             connection.sendall(request.replace(b"20ms", b"10m"))
-            self.becomes(self.waiting, 1)
-        self.becomes(self.waiting, 0)
+            becomes(self.waiting, 1)
+        becomes(self.waiting, 0)
 
 
 class Keys(Base):
     def test_keys_are_the_values_of_the_shared_map(self):
         two = self.start("two", beside=self.one)
         waiting = self.block("kv/app/?recurse")
-        self.ok(two, "state", "put", "app/color", "red")
+        two.ok("state", "put", "app/color", "red")
         self.assertEqual(waiting.answer().json[0]["Value"], "cmVk")
         self.assertIs(self.ask("PUT", "kv/app/db/a", b"\xff" * 65536).json, True)
         self.ask("PUT", "kv/app/db/a", b"x" * 65537, status=413)
         self.ask("PUT", "kv/app/db/a?cas=0", "x", status=501)
         self.assertEqual(self.ask("GET", "kv/app/db/a?raw").body, b"\xff" * 65536)
         self.get("kv/app/db", status=404)
-        self.ok(self.one, "state", "count", "app/visits", "1")
+        self.one.ok("state", "count", "app/visits", "1")
         self.get("kv/app/visits", status=501)
         self.register("web")
         self.assertEqual(self.get("kv/?keys"), ["app/color", "app/db/a"])
         waiting = self.block("kv/app/color?")
         self.ask("DELETE", "kv/?recurse")
         self.assertEqual(waiting.answer().status, 404)
-        self.assertEqual(self.ok(self.one, "state", "get", "app/visits").strip(), "1")
+        self.assertEqual(self.one.ok("state", "get", "app/visits").strip(), "1")
 
     def test_flags_reach_other_hosts_and_end_with_their_value(self):
         two = self.start("two", *CONSUL, beside=self.one)
@@ -330,17 +333,17 @@ class Keys(Base):
 
         def flags():
             return [pair["Flags"] for pair in Request(two, "kv?recurse").answer().json or []]
-        self.becomes(flags, [42])
-        self.ok(self.one, "state", "put", "a", "2")
-        self.becomes(flags, [0])
-        self.ok(self.one, "state", "delete", "a")
+        becomes(flags, [42])
+        self.one.ok("state", "put", "a", "2")
+        becomes(flags, [0])
+        self.one.ok("state", "delete", "a")
         self.assertEqual(self.one.ask_overlay("GET", "/state").json["entries"], [])
 
     def test_a_dump_keeps_the_flags(self):
         flags = {"-first": 1, "plain": 0, "w" * 250: 2**64 - 1}
         for key, number in flags.items():
             self.ask("PUT", f"kv/{key}?flags={number}", "x")
-        dump = self.ok(self.one, "state", "dump")
+        dump = self.one.ok("state", "dump")
         self.ask("DELETE", "kv/?recurse")
         self.assertEqual(self.one.run("state", "load", stdin=dump)[0], 0)
         self.assertEqual(self.one.run("state", "delete", "plain", "--version", "")[0], 2)
@@ -348,7 +351,7 @@ class Keys(Base):
         self.assertEqual({pair["Key"]: pair["Flags"] for pair in pairs}, flags)
 
     def test_a_key_that_expires_ends_the_wait_for_it(self):
-        self.ok(self.one, "state", "put", "brief", "x", "--ttl", "1s")
+        self.one.ok("state", "put", "brief", "x", "--ttl", "1s")
         answer = Request(self.one, "kv/brief").answer()
         while answer.status == 200:
             answer = Request(self.one, f"kv/brief?index={answer.index}").answer()
@@ -378,7 +381,7 @@ class Import(Base):
         web = self.get("agent/service/web-1")
         self.assertEqual((web["Tags"], web["Meta"], web["Weights"]["Passing"]),
                          (["blue"], {"v": "1"}, 3))
-        self.becomes(lambda: self.health("web") + self.health("db"), ["passing", "passing"])
+        becomes(lambda: self.health("web") + self.health("db"), ["passing", "passing"])
         self.assertEqual(self.run_import("job", "--tcp")[0], 0)
         self.assertEqual({check["ServiceID"]: check["Type"]
                           for check in self.get("agent/checks").values()},
@@ -392,7 +395,3 @@ class Import(Base):
         self.consul.status = 403
         self.assertIn("set CONSUL_HTTP_TOKEN", self.run_import()[2])
         self.assertEqual(self.get("agent/services"), {})
-
-
-if __name__ == "__main__":
-    unittest.main()

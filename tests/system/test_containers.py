@@ -14,12 +14,13 @@ import subprocess
 import tempfile
 import threading
 import time
-import unittest
 import urllib.parse
 
-from daemons import BINARY, FAILED, OK, UNREACHABLE, USAGE, end_with_parent, environment, run, until
-from harness import Follower
-from renderers import PATIENCE, RenderTest
+from harness.agents import Follower
+from harness.daemons import (BINARY, FAILED, OK, UNREACHABLE, USAGE, end_with_parent, environment,
+                             run)
+from harness.waiting import PATIENCE, becomes
+from renderers import RenderTest
 
 RECORDED = json.loads(pathlib.Path(__file__).with_name("engine_answers.json").read_text())
 ANSWER_BYTES_MAX = 32 * 1024 * 1024
@@ -149,8 +150,7 @@ class Containers(RenderTest):
         return (self.folder / "log").read_text()
 
     def becomes(self, value, expected):
-        if not until(lambda: value() == expected):
-            self.assertEqual(value(), expected, self.log())
+        becomes(value, expected, self.log)
 
     def listed(self):
         """On the other host."""
@@ -343,7 +343,3 @@ plain
         self.assertEqual(code(), OK)
         self.engine.padded_bytes += 1
         self.assertEqual(code(), UNREACHABLE)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,8 +2,14 @@
 
 import json
 
-from daemons import NO_DEATHS, PATIENCE
-from harness import agents, all_see, check, cluster, main, wait_until
+import pytest
+
+from harness.agents import agents, all_see, cluster
+from harness.claims import check
+from harness.daemons import NO_DEATHS
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.scenario
 
 
 def test_a_loop_on_one_host_spares_the_history_of_another() -> None:
@@ -16,20 +22,16 @@ def test_a_loop_on_one_host_spares_the_history_of_another() -> None:
 
         calm.ask_overlay("PUT", "/services/payments", {"port": 80})
         calm.ask_overlay("PUT", "/services/payments/maintenance", {"reason": "new disk"})
-        wait_until(has_payments, PATIENCE, "the drain is in the history")
+        eventually(has_payments, "the drain is in the history")
         # Until its lists are complete, a host holds back only the last announcements.
-        wait_until(lambda: "payments" in noisy.ask_overlay("GET", "/status").text, PATIENCE,
+        eventually(lambda: "payments" in noisy.ask_overlay("GET", "/status").text,
                    "the noisy host knows the overlay")
         # Announcements of renderers make the largest entries: these are 5 MB.
         for number in range(2400):
             noisy.publish(f"render.handler.job-{number}",
                           json.dumps({"action": "a" * 1000, "cause": "c" * 1000}))
-        wait_until(lambda: "job-2399" in calm.ask_overlay("GET", "/history").text, PATIENCE,
+        eventually(lambda: "job-2399" in calm.ask_overlay("GET", "/history").text,
                    "the last announcement has arrived")
-        wait_until(lambda: f"history_crowded on {name}" in calm.run("status")[1], PATIENCE,
+        eventually(lambda: f"history_crowded on {name}" in calm.run("status")[1],
                    "the other host names the source")
         check(has_payments(), "the older entry of the other host is kept")
-
-
-if __name__ == "__main__":
-    main(globals())

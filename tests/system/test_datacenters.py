@@ -5,16 +5,18 @@ import re
 import subprocess
 import sys
 
-import networks
-from daemons import BINARY, end_with_parent
-from harness import check, main, skip
-from pages import CHECKOUT
+import pytest
+
+from harness import networks
+from harness.claims import check
+from harness.daemons import BINARY, CHECKOUT, end_with_parent
+
+pytestmark = pytest.mark.scenario
 
 
 def test_requests_go_to_the_nearest_instances_that_the_client_reaches():
     if reason := networks.why_not():
-        skip("the demo runs", reason)
-        return
+        pytest.skip(reason)
     done = subprocess.run([sys.executable, CHECKOUT / "examples/datacenters/demo.py"], text=True,
                           env={**os.environ, "GRAPEVINE_BINARY": BINARY}, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -27,7 +29,3 @@ def test_requests_go_to_the_nearest_instances_that_the_client_reaches():
     for text in ("its host does not answer this host", "so requests go to zone nyc",
                  "fra1 failed over for web"):
         check(text in " ".join(done.stdout.split()), f"it shows '{text}'", done.stdout)
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -16,8 +16,14 @@ import tempfile
 import threading
 import time
 
-from daemons import PATIENCE, tolerating
-from harness import Agent, Follower, agents, all_see, check, cluster, end, main, wait_until
+import pytest
+
+from harness.agents import Agent, Follower, agents, all_see, cluster, end
+from harness.claims import check
+from harness.daemons import tolerating
+from harness.waiting import PATIENCE, eventually
+
+pytestmark = pytest.mark.scenario
 
 SOURCE = pathlib.Path(__file__).parent / "stand_ins/dead_disk.c"
 # After this time a disk counts as one that failed (Writes::kPatience).
@@ -75,15 +81,16 @@ def test_a_dead_disk_stops_neither_protocol_nor_api():
         check(one.ask("GET", "/v1/ready").status == 503, "it is not ready")
         listener = Follower(two, "topic=t")
         check(one.publish("t", "hello").status == 202, "events are taken")
-        wait_until(lambda: listener.payloads() == ["hello"], PATIENCE, "and arrive")
+        eventually(lambda: listener.payloads() == ["hello"], "and arrive")
         made = one.ask("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"})
         check(made.status == 503, "a new overlay is refused", made.status, made.text)
         kinds = [item["kind"] for item in follower.items if item["type"] == "member"]
         check(not {"suspected", "died"} & set(kinds), "nobody suspects it meanwhile", kinds)
 
         disk.flag.unlink()
-        wait_until(lambda: put(one, "after", "4")[0].status == 200, 20, "the disk is back")
-        wait_until(lambda: one.ask("GET", "/v1/ready").status == 200, 20, "it is ready again")
+        eventually(lambda: put(one, "after", "4")[0].status == 200, "the disk is back", seconds=20)
+        eventually(lambda: one.ask("GET", "/v1/ready").status == 200, "it is ready again",
+                   seconds=20)
         check(True, "when the disk answers again it writes again, and is ready")
         for reader in (follower, listener):
             reader.close()
@@ -115,7 +122,8 @@ def test_a_refused_increment_does_not_count_and_one_with_an_id_counts_once():
             disk.flag.touch()
             answer = change(key, body)
             disk.flag.unlink()
-            wait_until(lambda: disk.agent.ask("GET", "/v1/ready").status == 200, 20, "it is back")
+            eventually(lambda: disk.agent.ask("GET", "/v1/ready").status == 200, "it is back",
+                       seconds=20)
             return answer
 
         check(stalled("plain", {"add": 1}) == (503, "unavailable"), "an increment is refused")
@@ -150,7 +158,7 @@ def test_a_registration_is_seen_before_the_disk_has_it_and_answered_after():
             connection.request("PUT", "/v1/overlays/demo/services/web", f'{{"port": {port}}}',
                                {"Authorization": f"Bearer {one.token}",
                                 "Content-Type": "application/json"})
-            wait_until(lambda: ports_of(one) == ports_of(two) == [port], PATIENCE, "it is listed")
+            eventually(lambda: ports_of(one) == ports_of(two) == [port], "it is listed")
             # A later request to the same loop, so an answer that was due has been sent.
             one.view()
             check(not select.select([connection.sock], [], [], 0)[0], "it is listed, not answered")
@@ -165,7 +173,7 @@ def test_a_registration_is_seen_before_the_disk_has_it_and_answered_after():
         # It may not have stored its peers yet.
         one.arguments += ["--seed", two.run_file["overlays"]["demo"]]
         one.start()
-        wait_until(lambda: ports_of(one) == ports_of(two) == [80], PATIENCE,
+        eventually(lambda: ports_of(one) == ports_of(two) == [80],
                    "after a crash, all list what was acknowledged")
 
 
@@ -179,7 +187,7 @@ def test_a_dead_disk_keeps_no_daemon_from_ending():
         disk.flag.touch()
         put(one, "during", "1")
         one.process.send_signal(signal.SIGTERM)
-        wait_until(lambda: two.status_of("d1") == "left", PATIENCE, "its farewell is heard")
+        eventually(lambda: two.status_of("d1") == "left", "its farewell is heard")
         # The alarm that ends a daemon whose threads hang uses the code 1.
         check(one.process.wait(PATIENCE) == 0, "SIGTERM ends it", one.log()[-2000:])
 
@@ -195,8 +203,8 @@ def test_a_second_signal_ends_it_at_once():
             ("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"}),
             ("PUT", "/v1/overlays/demo/record/k", {"value": "1"}))]
         asked[0].start()
-        wait_until(lambda: len(agent.ask("GET", "/v1/overlays").json["overlays"]) == 2
-                   or not asked[0].is_alive(), PATIENCE, "start")
+        eventually(lambda: len(agent.ask("GET", "/v1/overlays").json["overlays"]) == 2
+                   or not asked[0].is_alive(), "start")
         asked[1].start()
         # A stopped process gets both signals together. They go to its main thread, because another
         # thread might take the second one only after the daemon has ended.
@@ -217,7 +225,3 @@ def test_a_second_signal_ends_it_at_once():
 def ask_in_vain(agent, *request):
     with contextlib.suppress(OSError, http.client.HTTPException):
         agent.ask(*request)
-
-
-if __name__ == "__main__":
-    main(globals())

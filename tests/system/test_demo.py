@@ -7,11 +7,15 @@ import re
 import signal
 import subprocess
 import tempfile
-import time
 import unittest
 import urllib.request
 
-from daemons import BINARY, environment, run
+import pytest
+
+from harness.daemons import BINARY, environment, run
+from harness.waiting import becomes
+
+pytestmark = pytest.mark.alone
 
 LIMIT_SECONDS = 150
 
@@ -140,11 +144,4 @@ class Demo(unittest.TestCase):
         demo.kill()
         demo.wait()
         demo.stdout.close()
-        until = time.monotonic() + 20
-        while processes_with(self.folder.name) and time.monotonic() < until:
-            time.sleep(0.05)
-        self.assertEqual(processes_with(self.folder.name), [])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)
+        becomes(lambda: processes_with(self.folder.name), [], seconds=20)

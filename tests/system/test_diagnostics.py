@@ -4,14 +4,14 @@ import json
 import os
 import signal
 import subprocess
-import unittest
 import urllib.request
 
-import test_checks
-from daemons import BINARY, PATIENCE
+from checked import ChecksTest
+from harness.daemons import BINARY
+from harness.waiting import PATIENCE
 
 
-class Diagnostics(test_checks.ChecksTest):
+class Diagnostics(ChecksTest):
     def crash(self, number: signal.Signals, *flags: str) -> str:
         self.start(*flags)
         self.ask("GET", "health")
@@ -42,7 +42,3 @@ class Diagnostics(test_checks.ChecksTest):
         done = subprocess.run(["promtool", "check", "metrics"], input=text, text=True,
                               capture_output=True, check=False)
         self.assertIn(done.returncode, (0, 3), done.stderr)  # 3 is advice on names.
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

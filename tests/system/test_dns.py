@@ -1,10 +1,10 @@
 """DNS of a real daemon, as dig reads it. See also test_clients.py and test_resolvers.py."""
 
 import socket
-import unittest
 
-from daemons import FAILED, UNREACHABLE, run, taken_port
-from discovery import Case, dig
+from harness.daemons import FAILED, UNREACHABLE, run, taken_port
+from harness.discovery import Case, dig
+from harness.waiting import becomes
 
 
 class Names(Case):
@@ -20,12 +20,11 @@ class Names(Case):
         return sorted(dig(self.one, "+short", *question).splitlines())
 
     def test_each_type_of_record(self):
-        self.becomes(lambda: self.short("one.example.node.consul", "TXT"), ['"rack=r1"'])
+        becomes(lambda: self.short("one.example.node.consul", "TXT"), ['"rack=r1"'])
         self.register("a", port=80, tags=["<b> ü"], metadata={"k": '"' + "x" * 300})
         self.register("b", port=81, address="fd00::1", weight=3)
-        self.becomes(lambda: self.short("_web._tcp.service.demo.consul", "SRV"),
-                     ["1 1 80 one-example.node.demo.consul.",
-                      f"1 3 81 fd{1:030}.addr.demo.consul."])
+        becomes(lambda: self.short("_web._tcp.service.demo.consul", "SRV"),
+                ["1 1 80 one-example.node.demo.consul.", f"1 3 81 fd{1:030}.addr.demo.consul."])
         self.assertRegex(dig(self.one, "Web.service.grapevine.internal"),
                          r"\nWeb.service.grapevine.internal.\s+7\s+IN\s+A\s+127.0.0.1\n")
         self.assertEqual(self.short("web.service.consul", "AAAA"), ["fd00::1"])
@@ -37,18 +36,18 @@ class Names(Case):
         self.assertIn("status: REFUSED", dig(self.one, "example.com"))
 
     def test_addresses_lead_back_to_members_and_services(self):
-        self.becomes(lambda: self.short("-x", "127.0.0.1"),
-                     ["one-example.node.demo.grapevine.internal."])
+        becomes(lambda: self.short("-x", "127.0.0.1"),
+                ["one-example.node.demo.grapevine.internal."])
         self.assertIn("status: REFUSED", dig(self.one, "-x", "fd00::1"))
         self.register("a", port=80, address="fd00::1")
-        self.becomes(lambda: self.short("-x", "fd00::1"), ["web.service.demo.grapevine.internal."])
+        becomes(lambda: self.short("-x", "fd00::1"), ["web.service.demo.grapevine.internal."])
         self.one.ask_overlay("DELETE", "/services/a")
-        self.becomes(lambda: self.short("-x", "fd00::1"), [])
+        becomes(lambda: self.short("-x", "fd00::1"), [])
 
     def test_a_large_answer_is_truncated_and_whole_over_tcp(self):
         for number in range(40):
             self.register(number, address=f"192.0.2.{number}")
-        self.becomes(lambda: len(self.short("web.service.consul", "+ignore")), 40)
+        becomes(lambda: len(self.short("web.service.consul", "+ignore")), 40)
         self.assertRegex(dig(self.one, "web.service.consul", "+noedns", "+ignore"),
                          r"flags: qr aa tc rd;.*ANSWER: 29")
         self.assertRegex(dig(self.one, "web.service.consul", "+noedns"), r"(?s)TCP.*ANSWER: 40")
@@ -56,9 +55,9 @@ class Names(Case):
 
     def test_a_host_name_is_looked_up_over_udp_and_tcp(self):
         self.register("a", port=80, address="localhost")
-        self.becomes(lambda: self.short("web.service.consul", "SRV"), ["1 1 80 localhost."])
+        becomes(lambda: self.short("web.service.consul", "SRV"), ["1 1 80 localhost."])
         for way in ("+notcp", "+tcp"):
-            self.becomes(lambda: self.short("web.service.consul", way), ["127.0.0.1"])
+            becomes(lambda: self.short("web.service.consul", way), ["127.0.0.1"])
 
     def test_settings_leave_out_warnings_and_further_addresses(self):
         self.one = self.start("two", "--dns-bind", "127.0.0.1:0", "--dns-only-passing",
@@ -66,17 +65,17 @@ class Names(Case):
         name = "web.service.grapevine.internal"
         for number in range(4):
             self.register(number, address=f"192.0.2.{number}", checks=[{"type": "ttl"}])
-            self.ok(self.one, "service", "report", number,
+            self.one.ok("service", "report", number,
                     "--status", "passing" if number else "warning")
-        self.ok(self.one, "service", "wait", "web", "--count", 4)
+        self.one.ok("service", "wait", "web", "--count", 4)
         self.assertEqual((len(self.short(name, "SRV")), len(self.short(name))), (3, 2))
 
     def test_similar_names_are_logged(self):
         for name, address in (("shop-api", "192.0.2.1"), ("shop.api", "192.0.2.2")):
             self.register(name, name=name, address=address)
-            self.ok(self.one, "service", "wait", name)
+            self.one.ok("service", "wait", name)
         self.assertEqual(self.short("shop-api.service.consul"), ["192.0.2.1"])
-        self.becomes(lambda: "shop-api, shop.api have similar names" in self.one.log(), True)
+        becomes(lambda: "shop-api, shop.api have similar names" in self.one.log(), True)
 
     def test_setup_asks_the_daemon_if_it_cannot_read_its_folder(self):
         self.assertEqual(run("dns", "setup", "dnsmasq", XDG_STATE_HOME=str(self.one.folder),
@@ -102,7 +101,3 @@ class Names(Case):
             taken, port = taken_port(kind)
             with taken, self.assertRaisesRegex(AssertionError, f"error: {table}.bind: .*in use"):
                 self.start("two", f"--{table}-bind", f"127.0.0.1:{port}", "--start-patience", "0s")
-
-
-if __name__ == "__main__":
-    unittest.main()

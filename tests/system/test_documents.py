@@ -1,7 +1,6 @@
 """Every example of the documents is run, as a reader would paste it.
 
-    test_documents.py                           all pages
-    test_documents.py docs/guide/hosts.md       one of them
+    pytest-3 tests/system/test_documents.py -k guide/hosts.md       one page
 
 `pages.py` finds the examples, `hosts.py` makes the hosts on which they run, and `reading.py` does
 what a reader does. A new block runs by default. What cannot be run is in INSTEAD, with its reason
@@ -18,24 +17,18 @@ The tag of a block says what is done with it:
     text        Nothing.
 """
 
-import concurrent.futures
-import os
 import pathlib
 import re
-import subprocess
-import sys
-import time
 
-from daemons import BINARY
-from hosts import Network
-from pages import CHECKOUT
-from reading import PATIENCE_SECONDS, Before, Instead, Reader, Wrong
+import pytest
+
+from harness.daemons import BINARY, CHECKOUT
+from harness.pages import read_examples, split_commands
+from harness.reading import Before, Instead, Reader, Wrong
+from harness.waiting import PATIENCE
 from spans import Commands
 
-SKIPPED = 77
-IN_USER_NAMESPACE = "DOCUMENTS_IN_USER_NAMESPACE"  # Set for the program when it runs again there.
-# Readers mostly wait, and the machine has few cores.
-READERS = 6
+pytestmark = pytest.mark.root
 
 _BUILDS = "it builds or tests for minutes, and is itself what runs this test"
 _MEASURES = "it measures for minutes"
@@ -138,7 +131,7 @@ NEEDS = {"tests/maelstrom/README.md": "grapevine-maelstrom",
          "docs/tutorial/use-the-library.md": "example_rumor"}
 
 # Seconds for one command. The whole demo is one, and a busy machine slows each of its scenes.
-PATIENCE = {"README.md": 5 * PATIENCE_SECONDS}
+LONGER = {"README.md": 5 * PATIENCE}
 
 # From this heading on, another test follows the page.
 ELSEWHERE_FROM = {
@@ -160,29 +153,43 @@ def pages() -> list[str]:
     return [str(path.relative_to(CHECKOUT)) for path in found]
 
 
-def read(page: str, commands: Commands) -> tuple[list[str], set[Instead]]:
-    """What is wrong on a page, and which exceptions it needed."""
+def followed_text(page: str) -> str:
     text = (CHECKOUT / page).read_text()
-    if reason := why_not_this(page):
-        print(f"  SKIP  {page}: {reason}", flush=True)
-        return [], {entry for entry in INSTEAD if re.fullmatch(entry.page, page)}
-    begun = time.monotonic()
-    wrong = commands.wrong_spans(page, text)
-    if page in ELSEWHERE_FROM:
-        text = text[:text.index(ELSEWHERE_FROM[page])]
-    reader = Reader(page, text, BEFORE.get(page), INSTEAD, PATIENCE.get(page, PATIENCE_SECONDS))
-    try:
-        reader.read()
-    except Wrong as failure:
-        wrong.append(str(failure))
-    count = sum(example.kind != "text" for example in reader.examples)
-    if count or wrong:
-        print(f"  {'WRONG' if wrong else 'ok   '} {page}: {count} examples, "
-              f"{time.monotonic() - begun:.1f} s", flush=True)
-    return wrong, reader.used
+    return text[:text.index(ELSEWHERE_FROM[page])] if page in ELSEWHERE_FROM else text
 
 
-def wrong_examples_are_reported(commands: Commands) -> list[str]:
+@pytest.fixture(scope="module")
+def commands() -> Commands:
+    return Commands()
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("page", [page for page in pages()
+                                  if read_examples(page, followed_text(page))])
+def test_the_examples_work(page: str) -> None:
+    if page in NEEDS and not pathlib.Path(BINARY).with_name(NEEDS[page]).exists():
+        pytest.skip(f"there is no {NEEDS[page]} beside {BINARY}")
+    users = pathlib.Path("/proc/self/uid_map").read_text().split()[2]
+    if page == "packaging/README.md" and users == "1":
+        pytest.skip("a user namespace has no other users, and it makes one")
+    Reader(page, followed_text(page), BEFORE.get(page), INSTEAD, LONGER.get(page, PATIENCE)).read()
+
+
+def test_the_commands_and_settings_in_sentences_exist(commands: Commands) -> None:
+    wrong = [text for page in pages()
+             for text in commands.wrong_spans(page, (CHECKOUT / page).read_text())]
+    assert not wrong, "\n".join(wrong)
+
+
+def test_each_exception_is_needed() -> None:
+    used = {next((entry for entry in INSTEAD
+                  if re.fullmatch(entry.page, page) and re.match(entry.command, line.text)), None)
+            for page in pages() for example in read_examples(page, followed_text(page))
+            if example.kind == "sh" for line in split_commands(example)}
+    assert [entry.command for entry in INSTEAD if entry not in used] == []
+
+
+def test_wrong_examples_are_reported(commands: Commands) -> None:
     """The runner itself: a page of which everything is wrong, example by example."""
     block = "# A page\n\n```{}\n{}\n```\n".format
     invented = {
@@ -207,61 +214,4 @@ def wrong_examples_are_reported(commands: Commands) -> list[str]:
             said.append(str(failure))
         if len(said) != 1 or expected not in said[0] or not said[0].startswith("invented.md:"):
             silent.append(f"the runner should report '{expected}', and says: {said}\n{text}")
-    return silent
-
-
-def why_not() -> str:
-    try:
-        with Network() as network:
-            network.host("alpha")
-            network.host("beta")
-    except (OSError, subprocess.CalledProcessError) as failure:
-        return f"{failure} {getattr(failure, 'stderr', '')}"
-    return ""
-
-
-def why_not_this(page: str) -> str:
-    if page in NEEDS and not pathlib.Path(BINARY).with_name(NEEDS[page]).exists():
-        return f"there is no {NEEDS[page]} beside {BINARY}"
-    if page == "packaging/README.md" and IN_USER_NAMESPACE in os.environ:
-        return "a user namespace has no other users, and it makes one"
-    return ""
-
-
-def become_root() -> None:
-    """Runs this program again in a user namespace, if it must and this kernel lets us."""
-    if os.geteuid() != 0 and IN_USER_NAMESPACE not in os.environ:
-        os.environ[IN_USER_NAMESPACE] = "1"
-        own = ["unshare", "--user", "--map-root-user"]
-        if subprocess.run([*own, "true"], capture_output=True, check=False).returncode == 0:
-            os.execvp(own[0], [*own, sys.executable, *sys.argv])
-
-
-def main() -> int:
-    if not pathlib.Path(BINARY).is_file():
-        sys.exit(f"no program {BINARY}: build it, or name it in GRAPEVINE_BINARY")
-    become_root()
-    if reason := why_not():
-        print(f"SKIPPED: it takes root, or user namespaces, to make hosts: {reason}")
-        return SKIPPED
-    commands = Commands()
-    chosen = sys.argv[1:] or pages()
-    wrong = wrong_examples_are_reported(commands)
-    used: set[Instead] = set()
-    with concurrent.futures.ThreadPoolExecutor(READERS) as readers:
-        for said, needed in readers.map(lambda page: read(page, commands), chosen):
-            wrong += said
-            used |= needed
-    if not sys.argv[1:]:
-        wrong += [f"INSTEAD has an entry that matches nothing: {entry.command}"
-                  for entry in INSTEAD if entry not in used]
-    for text in wrong:
-        page = text.partition(":")[0]
-        print(f"\n{text}")
-        if page in chosen:
-            print(f"    replay: GRAPEVINE_BINARY={BINARY} python3 {sys.argv[0]} {page}")
-    return 1 if wrong else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    assert not silent, "\n".join(silent)

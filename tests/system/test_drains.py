@@ -14,57 +14,20 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 
-from daemons import BINARY, OK, PATIENCE, SLOW_DEATHS, end_with_parent, environment, run, until
-from discovery import dig
-from harness import Failed, all_see, check, main, skip
-from test_lists import DNS_AND_CONSUL, Overlay, run_in_parallel
+from harness.agents import all_see
+from harness.claims import check, skip
+from harness.daemons import BINARY, OK, SLOW_DEATHS, end_with_parent, environment, run
+from harness.discovery import dig
+from harness.overlays import DNS_AND_CONSUL, Overlay
+from harness.waiting import PATIENCE, eventually
+from service_programs import Program, spawn
 
 TIMED_OUT = 5
-# Writes its process id, says when it gets SIGTERM, and ends when the file NAME.end exists.
-PROGRAM = """
-import os, pathlib, signal, sys, time
-base = pathlib.Path(sys.argv[1])
-def note(*_):
-    seen = base.with_name("list")
-    base.with_suffix(".term").write_text(seen.read_text() if seen.exists() else "")
-signal.signal(signal.SIGTERM, note)
-base.with_suffix(".pid").write_text(str(os.getpid()))
-while not base.with_suffix(".end").exists():
-    time.sleep(0.02)
-"""
 
 
 def expect(condition, claim):
-    check(until(condition), claim)
-
-
-def spawn(overlay, host, *arguments, stderr=None):
-    process = subprocess.Popen([BINARY, *map(str, arguments)], preexec_fn=end_with_parent,
-                               env=environment(GRAPEVINE_URL=f"unix:{host.state}/api.sock"),
-                               stderr=stderr)
-    overlay.callback(process.wait, PATIENCE)
-    overlay.callback(process.kill)
-    return process
-
-
-class Program:
-    """One under `service run`."""
-
-    def __init__(self, overlay, host, label, port):
-        self.base = overlay.folder / label
-        self.runner = spawn(overlay, host, "service", "run", "web", "--port", port, "--",
-                            sys.executable, "-c", PROGRAM, self.base)
-        if not until(self.base.with_suffix(".pid").exists):
-            raise Failed(f"the program {label} does not start")
-
-    def is_signalled(self):
-        return self.base.with_suffix(".term").exists()
-
-    def end(self):
-        self.base.with_suffix(".end").touch()
-        return self.runner.wait(PATIENCE)
+    eventually(condition, claim)
 
 
 def renderer(overlay, host, settings=""):
@@ -195,7 +158,8 @@ def test_a_drain_that_is_undone_or_names_nothing_fails():
 
 def test_the_request_above_the_limit_of_those_that_wait_is_refused():
     with Overlay() as overlay, selectors.DefaultSelector() as selector:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+        resource.setrlimit(resource.RLIMIT_NOFILE,
+                           (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
         host = overlay.add("one", "--reader-delay", "100s")
         host.register("web", 81)
         host.get("/services/web")
@@ -263,8 +227,8 @@ def test_a_program_gets_its_signal_after_the_reload_and_stays_out_over_a_restart
               "it is still stopping after a restart of its daemon")
         program.runner.kill()
         Program(overlay, one, "new", 81)
-        check(until(lambda: two.ports("web") == [81, 82]), "its successor is listed",
-              one.local_services())
+        eventually(lambda: two.ports("web") == [81, 82],
+                   lambda: ("its successor is listed", one.local_services()))
 
 
 def test_the_stop_of_the_only_instance_waits_for_no_reader() -> None:
@@ -449,10 +413,3 @@ def test_programs_are_listed_whenever_they_and_the_daemon_run():
         process.wait()
         expect(lambda: keeping.poll() == 0, "the command ends with the process")
         expect(lambda: host.ports("web") == [82], "which is no longer listed")
-
-
-if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        main(globals())
-    elif not run_in_parallel([name for name in list(globals()) if name.startswith("test_")]):
-        sys.exit(1)

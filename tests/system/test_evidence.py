@@ -4,12 +4,16 @@ import pathlib
 import signal
 import subprocess
 import sys
-import unittest
 
-import clocks
-from daemons import BINARY, PATIENCE, SLOW_DEATHS, environment, until
-from networks import KEY
-from test_silence import FLAGS, Hosts, consul, dns
+import pytest
+
+from harness import clocks
+from harness.agents import KEY
+from harness.daemons import BINARY, SLOW_DEATHS, environment
+from harness.serving import FLAGS, Hosts, consul, dns
+from harness.waiting import becomes, eventually
+
+pytestmark = pytest.mark.scenario
 
 # Knows only the health check of the service that it is started as.
 SERVER = """import socket, sys
@@ -52,37 +56,36 @@ class Evidence(Hosts):
     def test_a_reader_runs_the_checks_of_daemons_that_hang(self):
         reader, *hosts = self.group(4, SLOW_DEATHS)
         _, frozen, ended = map(self.web, hosts)
-        self.becomes(lambda: routes(reader), ["h2", "h3", "h4"])
+        becomes(lambda: routes(reader), ["h2", "h3", "h4"])
         self.freeze(*(host.process for host in hosts))
-        self.becomes(lambda: len(self.members(reader, "--status", "dead")), 3)
-        self.becomes(lambda: routes(reader), ["h2", "h3", "h4"])
+        becomes(lambda: len(self.members(reader, "--status", "dead")), 3)
+        becomes(lambda: routes(reader), ["h2", "h3", "h4"])
         self.freeze(frozen)
         ended.kill()
         ended.wait()
         self.listen(hosts[2], "payroll")
-        self.becomes(lambda: "another program answers" in reader.run("service", "show", "web")[1],
-                     True)
-        self.becomes(lambda: (dns(reader), routes(reader)), (["192.0.2.2"], ["h2"]))
+        becomes(lambda: "another program answers" in reader.run("service", "show", "web")[1], True)
+        becomes(lambda: (dns(reader), routes(reader)), (["192.0.2.2"], ["h2"]))
 
     def test_a_machine_that_shuts_down_leaves_no_reserve(self):
         reader, restarting, ending = self.group(3)
         self.serve(restarting)
         self.serve(ending)
-        self.becomes(lambda: dns(reader), ["192.0.2.2", "192.0.2.3"])
+        becomes(lambda: dns(reader), ["192.0.2.2", "192.0.2.3"])
         restarting.stop()
         ending.process.send_signal(signal.SIGPWR)
         self.logs(ending, "the machine shuts down")
         ending.stop()
-        self.becomes(lambda: dns(reader), ["192.0.2.2"])
+        becomes(lambda: dns(reader), ["192.0.2.2"])
         ending.start()
-        self.becomes(lambda: dns(reader), ["192.0.2.2", "192.0.2.3"])
+        becomes(lambda: dns(reader), ["192.0.2.2", "192.0.2.3"])
 
     def test_an_address_that_nobody_reaches_is_reported_and_not_offered(self):
         reader = self.start(1)
         for daemon in (reader, self.start(2, "--advertise", "192.0.2.99:9471")):
             self.serve(daemon)
-        self.becomes(lambda: (dns(reader), "address_unreachable" in self.conditions(reader)),
-                     (["192.0.2.1"], True))
+        becomes(lambda: (dns(reader), "address_unreachable" in self.conditions(reader)),
+                (["192.0.2.1"], True))
 
     def test_a_registration_ends_with_the_machine_that_holds_it(self):
         daemon = self.start(1, "--http-bind", "192.0.2.1:9470")
@@ -93,9 +96,9 @@ class Evidence(Hosts):
              "sh", "-c", "while kill -0 $PPID 2>/dev/null; do sleep 1; done"],
             env=environment(GRAPEVINE_URL="http://192.0.2.1:9470", GRAPEVINE_TOKEN=token)))
         self.addCleanup(holder.kill)
-        self.becomes(lambda: dns(daemon), ["192.0.2.9"])
+        becomes(lambda: dns(daemon), ["192.0.2.9"])
         guest.ip("link", "set", "lan", "down")
-        self.assertTrue(until(lambda: dns(daemon) == "NOERROR", 2 * PATIENCE))
+        eventually(lambda: dns(daemon) == "NOERROR", seconds=120)
 
     def test_lookups_go_on_when_the_clock_steps_while_the_disk_stalls(self):
         _, ending = map(self.web, [self.start(1), self.start(3)])
@@ -109,19 +112,15 @@ class Evidence(Hosts):
                             "LD_PRELOAD": f"{library} {clock.variables['LD_PRELOAD']}"}
         reader.start()
         self.addCleanup(stalled.unlink, missing_ok=True)
-        self.becomes(lambda: dns(reader), ["192.0.2.1", "192.0.2.3"])
+        becomes(lambda: dns(reader), ["192.0.2.1", "192.0.2.3"])
         stalled.touch()
         clock.shift_seconds = clocks.HOUR
         self.logs(reader, "the system clock jumped")
         ending.kill()
-        self.becomes(lambda: dns(reader), ["192.0.2.1"])
+        becomes(lambda: dns(reader), ["192.0.2.1"])
         # Each of these waits for the disk as long as a start of the overlay would.
         for _ in range(2):
             self.assertNotEqual(reader.run("service", "register", "other")[0], 0)
             self.assertEqual(dns(reader), ["192.0.2.1"])
         stalled.unlink()
-        self.becomes(lambda: reader.run("state", "put", "color", "red")[0], 0)
-
-
-if __name__ == "__main__":
-    unittest.main()
+        becomes(lambda: reader.run("state", "put", "color", "red")[0], 0)

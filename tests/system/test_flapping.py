@@ -4,7 +4,8 @@ import json
 import signal
 import unittest
 
-from daemons import OK, Daemon, until
+from harness.daemons import OK, Daemon
+from harness.waiting import eventually
 
 FLAGS = ("--bind", "127.0.0.1:0", "--profile", "fast")
 
@@ -30,15 +31,11 @@ class Flapping(unittest.TestCase):
             return "'b' has died several times" in first.run("info")[1]
         for _ in range(3):
             # On a busy machine it may have died by itself too.
-            self.assertTrue(until(lambda: is_listed("alive") or is_held()))
+            eventually(lambda: is_listed("alive") or is_held())
             second.process.send_signal(signal.SIGSTOP)
-            self.assertTrue(until(lambda: is_listed("dead")))
+            eventually(lambda: is_listed("dead"))
             second.process.send_signal(signal.SIGCONT)
-        self.assertTrue(until(is_held))
+        eventually(is_held)
         second.stop()
         second.start()
-        self.assertTrue(until(lambda: is_listed("alive") and not is_held()))
-
-
-if __name__ == "__main__":
-    unittest.main()
+        eventually(lambda: is_listed("alive") and not is_held())

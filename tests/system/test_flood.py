@@ -7,9 +7,14 @@ thread can, against one of three daemons; then a burst of 50,000. Nobody gets mo
 import random
 import time
 
-from daemons import PATIENCE
-from harness import (KEY, OTHER_KEY, SEED, SOAK, TIMED, Failed, Follower, Stranger, UdpTap, agents,
-                     all_see, check, cluster, main, tell, wait_until)
+import pytest
+
+from datagrams import Stranger, UdpTap
+from harness.agents import KEY, OTHER_KEY, Follower, agents, all_see, cluster
+from harness.claims import SEED, SOAK, TIMED, check, tell
+from harness.waiting import Failed, eventually
+
+pytestmark = [pytest.mark.scenario, pytest.mark.alone]
 
 FLOOD_SECONDS = 60 if SOAK else 15
 BURST = 50_000
@@ -29,7 +34,7 @@ def traffic(key):
             all_see(daemons)
             for number in range(20):
                 daemons["d1"].publish("t", f"{number}")
-            wait_until(lambda: len(tap.captured) > 100, PATIENCE, "traffic is captured")
+            eventually(lambda: len(tap.captured) > 100, "traffic is captured")
         return [datagram for _, _, datagram in tap.captured]
 
 
@@ -76,7 +81,9 @@ class Flood:
 
     def run_until(self, condition, what):
         """Returns how long it took."""
-        return wait_until(lambda: self.run(0.05) or condition(), PATIENCE, what)[1]
+        begun = time.monotonic()
+        eventually(lambda: self.run(0.05) or condition(), what, pause=0.02)
+        return time.monotonic() - begun
 
     def burst(self, count):
         for _ in range(count):
@@ -110,9 +117,8 @@ def test_flood():
             for number in range(10):
                 check_published(daemons["d2"], f"flooded {number}")
                 flood.run(FLOOD_SECONDS / 30)
-            wait_until(lambda: all(f.payloads() == [f"flooded {n}" for n in range(10)]
-                                   for f in followers.values()), PATIENCE,
-                       "events during the flood")
+            eventually(lambda: all(f.payloads() == [f"flooded {n}" for n in range(10)]
+                                   for f in followers.values()), "events during the flood")
             check(True, "events published during the flood arrive everywhere, once and in order")
 
             def all_are_alive():
@@ -132,7 +138,7 @@ def test_flood():
             flood.burst(BURST)
             # The victim reads this event after all of the burst.
             check_published(daemons["d2"], "marker")
-            wait_until(lambda: "marker" in followers["d1"].payloads(), PATIENCE, "the marker")
+            eventually(lambda: "marker" in followers["d1"].payloads(), "the marker")
             after, grown = victim.metrics(), victim.resident_bytes() - memory
             risen = {name: int(after[name] - before[name]) for name in sorted(after)
                      if "dropped" in name and after[name] > before[name]}
@@ -156,7 +162,3 @@ def check_published(agent, text):
     answer = agent.publish("t", text)
     if answer.status != 202:
         raise Failed(f"not published: {answer.text}")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -16,10 +16,14 @@ import subprocess
 import tomllib
 import unittest
 
+import pytest
 import yaml
 
-from daemons import BINARY, environment
-from renderers import PATIENCE, RenderTest
+from harness.daemons import BINARY, environment
+from harness.waiting import PATIENCE
+from renderers import RenderTest
+
+pytestmark = [pytest.mark.scenario, pytest.mark.soak]
 
 IS_SOAK = bool(os.environ.get("GRAPEVINE_SOAK"))
 SEED = int(os.environ.get("GRAPEVINE_SEED") or (random.randrange(2**31) if IS_SOAK else 1))
@@ -339,7 +343,3 @@ backend {{name}}
         self.assertEqual(render.read("t").split(), (
             "frontend all bind 127.0.0.1:80 backend api server one-api 127.0.0.1:81 "
             "backend shop server one-shop 127.0.0.1:82").split())
-
-
-if __name__ == "__main__":
-    unittest.main()

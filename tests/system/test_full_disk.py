@@ -5,15 +5,18 @@ The disk is a small file system in memory, in a mount namespace of this test's o
 
 import errno
 import json
-import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
-from daemons import BINARY, NO_DEATHS, Daemon, run, until
+import pytest
+
+from harness.daemons import BINARY, NO_DEATHS, Daemon, run
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.isolated
 
 DISK_BYTES = 6 * 1024 * 1024
 
@@ -39,7 +42,7 @@ class FullDisk(unittest.TestCase):
                           *NO_DEATHS)
         self.addCleanup(self.two.__exit__)
         self.two.start()
-        self.assertTrue(until(lambda: self.alive() == 2))
+        eventually(lambda: self.alive() == 2)
 
     def ok(self, result):
         code, out, err = result
@@ -80,7 +83,7 @@ class FullDisk(unittest.TestCase):
             self.one.stop()
             self.fill()
             self.one.start()
-            self.assertTrue(until(lambda: self.alive() == 2))
+            eventually(lambda: self.alive() == 2)
             self.ok(self.one.run("service", "wait", "db"))
             self.assertEqual(self.value(self.one, "before"), "v")
             self.assertRegex(self.one.run("state", "put", "during", "w" * 60000)[2], "full|space")
@@ -88,7 +91,7 @@ class FullDisk(unittest.TestCase):
             self.ok(run("service", "run", "web", *flags_of(self.one), "--",
                         BINARY, "service", "wait", "web", *flags_of(self.two)))
         (self.disk / "filler").unlink()
-        self.assertTrue(until(lambda: self.one.run("state", "put", "after", "a")[0] == 0))
+        eventually(lambda: self.one.run("state", "put", "after", "a")[0] == 0)
 
     def test_a_refused_change_or_removal_of_an_overlay_has_no_effect(self) -> None:
         def own_member() -> tuple[str, object]:
@@ -127,11 +130,11 @@ class FullDisk(unittest.TestCase):
         self.assertEqual(self.value(self.one, "before0"), "v")
         self.assertEqual(self.alive(), 2)
         self.ok(self.two.run("state", "put", "elsewhere", "e" * 60000))
-        self.assertTrue(until(lambda: self.value(self.one, "elsewhere")))
+        eventually(lambda: self.value(self.one, "elsewhere"))
         self.assertIsNone(self.one.process.poll())
         # With room again it goes on, and nothing that was acknowledged is lost.
         (self.disk / "filler").unlink()
-        self.assertTrue(until(lambda: self.one.run("state", "put", "after", "a")[0] == 0))
+        eventually(lambda: self.one.run("state", "put", "after", "a")[0] == 0)
         acknowledged["after"] = "a"
         self.one.stop(signal.SIGKILL)
         self.two.stop(signal.SIGKILL)
@@ -139,13 +142,3 @@ class FullDisk(unittest.TestCase):
         for key, value in acknowledged.items():
             self.assertEqual(self.value(self.one, key), value, key)
         self.assertEqual(self.value(self.one, "elsewhere"), "e" * 60000)
-
-
-if __name__ == "__main__":
-    if os.environ.get("GRAPEVINE_TEST_MOUNTS") != "own":
-        if os.geteuid() != 0:
-            print("skipped: a file system of one's own needs root")
-            sys.exit(77)
-        os.environ["GRAPEVINE_TEST_MOUNTS"] = "own"
-        os.execvp("unshare", ["unshare", "--mount", sys.executable, "-B", *sys.argv])
-    unittest.main(verbosity=2)

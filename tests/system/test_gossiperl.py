@@ -10,14 +10,16 @@ import subprocess
 import sys
 import urllib.parse
 
-CONFORMANCE = pathlib.Path(__file__).resolve().parent.parent / "conformance" / "gossiperl"
-sys.path.insert(0, str(CONFORMANCE))
+from client import Client
+from harness.agents import KEY, Agent, Follower
+from harness.claims import check, tell
+from harness.daemons import FAILED, free_port, run
+from harness.waiting import PATIENCE, eventually
+from protocol import STRING
+from station import Address
 
-from client import Client                                                       # noqa: E402
-from daemons import FAILED, PATIENCE, run                                       # noqa: E402
-from harness import KEY, Agent, Follower, check, free_port, main, tell, wait_until  # noqa: E402
-from protocol import STRING                                                     # noqa: E402
-from station import Address                                                     # noqa: E402
+CONFORMANCE = pathlib.Path(__file__).resolve().parent.parent / "conformance" / "gossiperl"
+
 
 SYMMETRIC = "v3JElaRswYgxOt4b"
 # For the flows in which a timer must expire. A living member is silent for at most a round, so it
@@ -52,7 +54,7 @@ def play(flows, daemon, *more):
 
 def finish(programs):
     for flows, program in programs.items():
-        out, _ = program.communicate(timeout=240)
+        out, _ = program.communicate(timeout=4 * PATIENCE)
         check(program.returncode == 0 and "more than --patience" not in out,
               f"{flows}: {out.strip().splitlines()[-3:]}", out)
 
@@ -98,33 +100,32 @@ def test_an_old_message_and_a_native_event_are_the_same_event():
 
     with native("a") as a:
         with native("b", "--seed", "127.0.0.1:%d" % a.bound()[1]) as b:
-            wait_until(lambda: a.sees("a", "b") and b.sees("a", "b"), PATIENCE,
-                       "a and b see each other")
+            eventually(lambda: a.sees("a", "b") and b.sees("a", "b"), "a and b see each other")
             follower = Follower(b, "topic=orderPlaced")
             publisher, listener = attach(a, "publisher"), attach(b, "listener")
             check(listener.subscribe("orderPlaced", "member_in", "member_unreachable",
                                      "member_quarantine"), "subscribed")
             identifier = publisher.publish("orderPlaced", [(1, STRING, "forty-two")])
             check(publisher.is_acknowledged(identifier), "acknowledged")
-            wait_until(lambda: listener.messages("orderPlaced"), PATIENCE, "the old client has it")
-            item, _ = wait_until(lambda: [i for i in follower.items if i.get("topic")], PATIENCE,
-                                 "the native subscriber has it")
+            eventually(lambda: listener.messages("orderPlaced"), "the old client has it")
+            item = eventually(lambda: [i for i in follower.items if i.get("topic")],
+                              "the native subscriber has it")
             seen = base64.b64decode(item[0]["payload_base64"]) if "payload_base64" in item[0] \
                 else item[0]["payload"].encode()
             [letter] = listener.messages("orderPlaced")
             check(seen == letter.payload, "both have the same bytes", seen, letter.payload)
 
             check(a.publish("orderPlaced", bytes(range(256))).status == 202, "published by HTTP")
-            wait_until(lambda: len(listener.messages("orderPlaced")) == 2, PATIENCE, "it arrives")
+            eventually(lambda: len(listener.messages("orderPlaced")) == 2, "it arrives")
             check(listener.messages("orderPlaced")[1].payload == bytes(range(256)),
                   "byte for byte")
             a.publish("orderPlaced", "marker")
-            wait_until(lambda: listener.messages("orderPlaced")[-1].payload == b"marker", PATIENCE,
+            eventually(lambda: listener.messages("orderPlaced")[-1].payload == b"marker",
                        "a later event arrives")
             check(len(listener.messages("orderPlaced")) == 3, "each once")
 
             a.kill()
-            wait_until(lambda: ("member_unreachable", "a") in listener.events(), PATIENCE,
+            eventually(lambda: ("member_unreachable", "a") in listener.events(),
                        "the old client hears of the death of a native member")
             check(("member_quarantine", "a") in listener.events(), "after its quarantine")
             check(not listener.violations, "nothing a client must not see", listener.violations)
@@ -140,7 +141,7 @@ def test_an_old_client_gets_the_events_of_the_time_when_its_daemon_was_stopped()
             Agent(*native, "--name", "b", "--seed", "127.0.0.1:%d" % a.bound()[1],
                   "--client-key", SYMMETRIC, "--client-port", port) as b, \
             Client(Address("127.0.0.1", port), SYMMETRIC, "listener") as listener:
-        wait_until(lambda: a.sees("a", "b") and b.sees("a", "b"), PATIENCE, "both see each other")
+        eventually(lambda: a.sees("a", "b") and b.sees("a", "b"), "both see each other")
         check(listener.attach() and listener.subscribe("news"), "attached, subscribed")
 
         def heard():
@@ -148,7 +149,7 @@ def test_an_old_client_gets_the_events_of_the_time_when_its_daemon_was_stopped()
 
         def say(text):
             a.publish("news", text)
-            wait_until(lambda: text in heard(), PATIENCE, f"{text} arrives")
+            eventually(lambda: text in heard(), f"{text} arrives")
         say("before")
         b.stop()
         a.publish("news", "meanwhile")
@@ -197,11 +198,11 @@ def test_subscriptions_survive_the_death_of_the_daemon():
             agent.start()
             with Client(daemon, SYMMETRIC, "newcomer") as newcomer:
                 check(newcomer.attach(), "another one attaches after the restart")
-                wait_until(lambda: ("member_in", "newcomer") in client.events(), PATIENCE,
+                eventually(lambda: ("member_in", "newcomer") in client.events(),
                            "the first is still subscribed, and did nothing for it")
                 newcomer.exit()
             client.exit()
-        wait_until(lambda: not [m for m in agent.members() if m != "n1"], PATIENCE, "both are gone")
+        eventually(lambda: not [m for m in agent.members() if m != "n1"], "both are gone")
         await_earlier_writes(agent)
         agent.kill()
         agent.start()
@@ -231,7 +232,7 @@ def test_after_a_reboot_a_client_has_no_types_of_its_predecessor():
             check(client.attach() and client.subscribe("after"), "the next has its port and secret")
             agent.publish("before", "x")
             agent.publish("after", "x")
-            wait_until(lambda: client.messages("after"), PATIENCE, "it gets its own type")
+            eventually(lambda: client.messages("after"), "it gets its own type")
             check(not client.messages("before"), "and no other")
 
 
@@ -244,7 +245,7 @@ def test_hosts_with_one_host_name_have_different_member_names():
     with unnamed("127.0.0.2", port) as a, unnamed("127.0.0.3", port) as b:
         names = [agent.view()["member_name"] for agent in (a, b)]
         check(names[0] != names[1], "the names differ", names)
-        wait_until(lambda: a.sees(*names) and b.sees(*names), PATIENCE, "they see each other")
+        eventually(lambda: a.sees(*names) and b.sees(*names), "they see each other")
         a.stop()
         check(a.start().view()["member_name"] == names[0], "a restart keeps the name")
         change_store(a, "DELETE FROM entries WHERE bucket = 'name-suffix'")
@@ -282,16 +283,16 @@ def test_a_reload_makes_and_ends_a_bridge():
         check(moved.attach() and moved.subscribe("order", long), "one is at the native port")
         say(stayed, "order", "before")
         reload(f'{old}{native}replaces = "odl"\n')
-        wait_until(lambda: "bridge_missing" in agent.log(), PATIENCE, "a typo is a condition")
+        eventually(lambda: "bridge_missing" in agent.log(), "a typo is a condition")
         reload(f'{old}{native}replaces = "old"\n')
-        wait_until(lambda: "bridge_missing (demo) has ended" in agent.log(), PATIENCE, "it ends")
-        wait_until(lambda: "hear each other" in agent.log(), PATIENCE, "the log names the bridge")
+        eventually(lambda: "bridge_missing (demo) has ended" in agent.log(), "it ends")
+        eventually(lambda: "hear each other" in agent.log(), "the log names the bridge")
         follower = Follower(agent, "topic=order")
         say(stayed, "order", "forth")
         say(stayed, long, "long")
         say(moved, "news", "back")
-        wait_until(lambda: texts(stayed, "news") and texts(moved, long), PATIENCE, "both hear")
-        wait_until(follower.events, PATIENCE, "so does a subscriber of the API")
+        eventually(lambda: texts(stayed, "news") and texts(moved, long), "both hear")
+        eventually(follower.events, "so does a subscriber of the API")
         follower.close()
         reload(old + native)
         say(stayed, "order", "after")
@@ -393,7 +394,7 @@ def test_scripts_written_for_the_original():
             head, answer = curl(f"{url}/digest/ov", "-X", "POST", "-d", json.dumps(
                 {"deploy": [{"what": "web", "string": 1}, {"build": 7, "i32": 2}]}), *session)
             check("202 Accepted" in head.splitlines()[0], "a digest is sent", answer)
-            wait_until(lambda: client.messages("deploy"), PATIENCE, "and delivered")
+            eventually(lambda: client.messages("deploy"), "and delivered")
             head, answer = curl(f"{url}/overlays/ov/quarantine_after", "-X", "PUT", "-d", "9",
                                 *session)
             check("202 Accepted" in head.splitlines()[0], "one property is changed", answer)
@@ -475,10 +476,6 @@ def test_overlays_of_scripts_are_made_again_after_a_restart():
             check(add(), "after a restart it adds it again, with 201")
             with Client(Address("127.0.0.1", port), SYMMETRIC, "other") as other:
                 check(other.attach(), "another client attaches")
-                wait_until(lambda: ("member_in", "other") in client.events(), PATIENCE,
+                eventually(lambda: ("member_in", "other") in client.events(),
                            "the first is still subscribed")
     tell("done")
-
-
-if __name__ == "__main__":
-    main(globals())

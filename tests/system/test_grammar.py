@@ -1,21 +1,19 @@
 """What holds for the command line of every command."""
 
-import functools
 import json
-import pathlib
 import re
 import unittest
 
-from daemons import FAILED, NOT_FOUND, OK, TIMED_OUT, UNREACHABLE, USAGE, Daemon, run
-from spans import Commands
+import pytest
 
-CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+from harness.daemons import (CHECKOUT, FAILED, NOT_FOUND, OK, TIMED_OUT, UNREACHABLE, USAGE, Daemon,
+                             run)
+from harness.waiting import PATIENCE
+from spans import helps
+
+pytestmark = pytest.mark.scenario
+
 NOWHERE = "unix:/nonexistent/api.sock"
-
-
-@functools.cache
-def helps() -> dict[str, str]:
-    return {path: run("help", "all", *path.split())[1] for path in Commands().commands}
 
 
 def is_accepted(path: str, *words: str) -> bool:
@@ -71,7 +69,7 @@ class WithDaemon(unittest.TestCase):
     def test_the_new_and_the_old_name_of_a_deadline_end_the_wait(self) -> None:
         for line in ("service wait web --timeout 50ms", "service wait web --for 50ms --timeout 90",
                      "subscribe --timeout 0.2s", "subscribe --give-up 0.2"):
-            self.assertEqual(self.daemon.run(*line.split(), timeout=30)[0], TIMED_OUT, line)
+            self.assertEqual(self.daemon.run(*line.split(), timeout=PATIENCE)[0], TIMED_OUT, line)
         self.assertEqual(self.daemon.run("subscribe", "--give-up=1", "--timeout=1s")[0], USAGE)
 
     def test_a_plain_timeout_says_that_it_is_no_deadline(self) -> None:
@@ -96,7 +94,3 @@ class WithDaemon(unittest.TestCase):
     def test_a_url_before_the_command_is_not_ignored(self) -> None:
         code, _, err = run("token", "--url", NOWHERE, "list", GRAPEVINE_STATE=self.daemon.state)
         self.assertEqual(code, USAGE, err)
-
-
-if __name__ == "__main__":
-    unittest.main()

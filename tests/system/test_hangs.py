@@ -12,14 +12,19 @@ import select
 import socket
 import struct
 import subprocess
-import sys
 import threading
-import unittest
 from collections.abc import Iterator
 
-import test_checks
-from daemons import BINARY, PATIENCE, environment, until
-from harness import KEY
+import pytest
+
+from checked import ChecksTest
+from harness.agents import KEY
+from harness.daemons import BINARY, environment
+from harness.waiting import PATIENCE, eventually
+
+pytestmark = [
+    pytest.mark.isolated,
+    pytest.mark.skipif(not os.access("/dev/fuse", os.W_OK), reason="it needs /dev/fuse")]
 
 FUSE_INIT = 26
 FUSE_PARALLEL_DIROPS = 1 << 18
@@ -62,7 +67,7 @@ def dead_mount(folder: pathlib.Path) -> Iterator[set[int]]:
         os.close(device)
 
 
-class Hangs(test_checks.ChecksTest):
+class Hangs(ChecksTest):
     def setUp(self) -> None:
         super().setUp()
         self.mount = self.files / ".hidden/mount"
@@ -80,14 +85,14 @@ class Hangs(test_checks.ChecksTest):
         with dead_mount(self.mount) as hanging:
             self.start()
             for count, name in enumerate(commands, 1):
-                self.assertTrue(until(lambda: "cannot be killed" in self.result(name)[1]
-                                      and len(hanging) >= count), (self.result(name), hanging))
+                eventually(lambda: "cannot be killed" in self.result(name)[1]
+                           and len(hanging) >= count, lambda: (self.result(name), hanging))
             self.assertEqual(len(hanging), len(commands))
             self.assertEqual(self.result("other")[0], "passing")
         threads = pathlib.Path(f"/proc/{self.daemon.process.pid}/task")
-        self.assertTrue(until(lambda: not any(f.read_text() for f in threads.glob("*/children"))))
+        eventually(lambda: not any(f.read_text() for f in threads.glob("*/children")))
         for name in ("direct", "child"):
-            self.assertTrue(until(lambda: self.result(name)[0] == "passing"), name)
+            eventually(lambda: self.result(name)[0] == "passing", name)
 
     def test_seeds_and_samples_stop_neither_the_api_nor_a_restart(self) -> None:
         with dead_mount(self.mount) as hanging:
@@ -98,9 +103,9 @@ class Hangs(test_checks.ChecksTest):
             config.write_text(f'[overlay.demo]\nseeds_command = ["{self.mount}/seeds"]\n')
             config.chmod(0o600)
             self.assertEqual(self.daemon.run("reload")[0], 0)
-            self.assertTrue(until(lambda: len(hanging) == 2))
+            eventually(lambda: len(hanging) == 2)
             self.assertEqual(self.daemon.run("reload")[0], 0)  # It kills the command.
-            self.assertTrue(until(lambda: "cannot be killed" in self.daemon.log()))
+            eventually(lambda: "cannot be killed" in self.daemon.log())
             self.daemon.stop()
             self.daemon.start()
 
@@ -115,9 +120,9 @@ class Hangs(test_checks.ChecksTest):
                 [BINARY, "render", "--config", config, "--state", self.mount.with_name("state"),
                  "--url", f"unix:{self.daemon.state}/api.sock"], env=environment(), stderr=output))
             self.addCleanup(renderer.kill)
-            self.assertTrue(until(lambda: "has settled" in log.read_text()), log.read_text())
+            eventually(lambda: "has settled" in log.read_text(), log.read_text)
             self.assertEqual(self.daemon.run("state", "put", "flags/a", "1")[0], 0)
-            self.assertTrue(until(lambda: "cannot be killed" in log.read_text()), log.read_text())
+            eventually(lambda: "cannot be killed" in log.read_text(), log.read_text)
             renderer.terminate()
             self.assertEqual(renderer.wait(PATIENCE), 0)
 
@@ -137,15 +142,3 @@ class Hangs(test_checks.ChecksTest):
             askers.add(silent.recvfrom(512)[1])
         self.register("near", type="tcp", target=f"localhost:{self.port}")
         self.assertEqual(self.result("near")[0], "passing")
-
-
-if __name__ == "__main__":
-    if os.environ.get("GRAPEVINE_TEST_MOUNTS") != "own":
-        if os.geteuid() != 0 or not os.path.exists("/dev/fuse"):
-            print("skipped: a file system of one's own needs root and /dev/fuse")
-            sys.exit(77)
-        os.environ["GRAPEVINE_TEST_MOUNTS"] = "own"
-        os.execvp("unshare", ["unshare", "--mount", "--net", "sh", "-ec",
-                              'ip link set lo up; exec "$@"', "sh", sys.executable, "-B",
-                              *sys.argv])
-    unittest.main(verbosity=2)

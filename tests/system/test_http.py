@@ -16,8 +16,9 @@ import tempfile
 import unittest
 from collections.abc import Iterator
 
-from daemons import PATIENCE, until
-from harness import Agent, free_port
+from harness.agents import Agent
+from harness.daemons import free_port
+from harness.waiting import PATIENCE, eventually
 from request_maker import frame
 
 TARGET_BYTES_MAX = 8 * 1024
@@ -74,7 +75,7 @@ class WithDaemon(unittest.TestCase):
         cls.enterClassContext(cls.agent)
         cls.api, cls.consul, cls.old = (
             cls.agent.run_file[name] for name in ("http", "consul", "gossiperl_rest"))
-        assert until(lambda: ask(cls.consul, "GET", "/v1/catalog/nodes", None, {})[0].status == 200)
+        eventually(lambda: ask(cls.consul, "GET", "/v1/catalog/nodes", None, {})[0].status == 200)
 
     def ask(self, method: str, path: str, body: bytes | None = None,
             headers: dict[str, str] | None = None) -> tuple[http.client.HTTPResponse, bytes]:
@@ -319,7 +320,3 @@ class Tls(unittest.TestCase):
             self.agent.ask("GET", "/v1/health")
             self.agent.stop()
             self.assertEqual(read_to_the_end(idle), b"")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,11 +3,11 @@
 import pathlib
 import signal
 import subprocess
-import unittest
 
-from daemons import BINARY, FAILED, OK, environment, run
-from harness import KEY, OTHER_KEY
-from networks import NetworkTest
+from harness.agents import KEY, OTHER_KEY
+from harness.daemons import BINARY, FAILED, OK, environment, run
+from harness.networks import NetworkTest
+from harness.waiting import PATIENCE, becomes
 
 SEED = "10.77.0.1:9471"
 
@@ -63,19 +63,19 @@ class Joining(NetworkTest):
         for sentence, daemon in daemons.items():
             with self.subTest(sentence):
                 self.logs(daemon, sentence)
-                self.becomes(lambda: sentence in self.conditions(daemon).get("alone", ""), True)
+                becomes(lambda: sentence in self.conditions(daemon).get("alone", ""), True)
         self.assertNotIn("alone", self.conditions(self.seed))
 
     def test_both_sides_know_of_a_wrong_key_until_it_is_right(self):
         for key, reason in ((OTHER_KEY, "another key"), ("7" + KEY[1:], "key 7, which")):
             new = self.daemon(self.other_host, "new", "--overlay", "demo", "--key", key,
                               "--seed", SEED).start()
-            self.becomes(lambda: f"10.77.0.2:9471 tries to join with {reason}"
-                         in self.conditions(self.seed).get("join_refused", ""), True)
-            self.becomes(lambda: "has another key" in new.run("members")[2], True)
+            becomes(lambda: f"10.77.0.2:9471 tries to join with {reason}"
+                    in self.conditions(self.seed).get("join_refused", ""), True)
+            becomes(lambda: "has another key" in new.run("members")[2], True)
             new.stop()
         self.member(self.other_host, "new", "--seed", SEED)
-        self.becomes(lambda: self.conditions(self.seed), {})
+        becomes(lambda: self.conditions(self.seed), {})
 
     def test_a_join_without_an_answer_fails_and_is_continued(self):
         for seconds in (1, 4, 16):  # The refusal must arrive before the wait ends.
@@ -109,13 +109,13 @@ class Joining(NetworkTest):
         old = self.member(self.other_host, "twin", "--seed", SEED)
         new = self.member(self.host("10.77.0.3/24"), "twin", "--seed", SEED, "--label", "rack=r12")
         for daemon in (self.seed, new):
-            self.becomes(lambda: self.ask(daemon, "members")["matched"], 3)
+            becomes(lambda: self.ask(daemon, "members")["matched"], 3)
             # A namesake that came in the last two seconds is a successor, and then the dead one
             # is forgotten without a command.
-            self.becomes(lambda: all(one["status_age_ms"] > 3000
-                                     for one in self.ask(daemon, "members")["members"]), True)
+            becomes(lambda: all(one["status_age_ms"] > 3000
+                                for one in self.ask(daemon, "members")["members"]), True)
         old.stop(signal.SIGKILL)
-        self.becomes(lambda: set(self.members(self.seed, "--status", "dead")), {"twin"})
+        becomes(lambda: set(self.members(self.seed, "--status", "dead")), {"twin"})
         self.assertEqual(self.seed.run("forget", "twin")[0], OK)
         self.assertEqual(set(self.members(self.seed, "--label", "rack=r*")), {"twin"})
         self.assertEqual(set(self.members(self.seed, "--label", "rack!=r*")), {"seed"})
@@ -143,10 +143,6 @@ class Joining(NetworkTest):
             ! setpriv --reuid 65534 --regid 65534 --clear-groups /run/program info"""
         own = [*self.other_host.enter, "unshare", "--mount-proc", "--pid", "--kill-child"]
         done = subprocess.run([*own, "sh", "-ec", script, "sh", BINARY], env=environment(),
-                              text=True, capture_output=True, timeout=60, check=False)
+                              text=True, capture_output=True, timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, OK, done.stderr)
         self.assertIn("run it with sudo, or join the group users", done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -7,7 +7,12 @@ import tempfile
 import threading
 import unittest
 
-from daemons import NO_DEATHS, SLOW_DEATHS, Daemon, run, until
+import pytest
+
+from harness.daemons import NO_DEATHS, SLOW_DEATHS, Daemon, run
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.alone
 
 EVENTS_PER_DAEMON = 150
 
@@ -29,7 +34,7 @@ class Keys(unittest.TestCase):
         self.token = self.ok(first.run("invite")).strip()
         self.daemons = [first] + [self.join(f"m{n}", self.token) for n in (1, 2, 3)]
         for daemon in self.daemons:
-            self.assertTrue(until(lambda d=daemon: self.overlay(d)["members_alive"] == 4))
+            eventually(lambda d=daemon: self.overlay(d)["members_alive"] == 4)
 
     def start(self, *arguments):
         daemon = Daemon(*arguments)
@@ -86,31 +91,31 @@ class Keys(unittest.TestCase):
             self.assertEqual(self.overlay(daemon)["key_ids"], [2])
         # An invitation of before lets nobody in any more, one of now does.
         late = self.join("late", self.token)
-        self.assertTrue(until(lambda: self.counter(self.daemons[0], "dropped_key_total") > 0))
+        eventually(lambda: self.counter(self.daemons[0], "dropped_key_total") > 0)
         guest = self.join("guest", self.ok(self.daemons[1].run("invite")).strip())
-        self.assertTrue(until(lambda: self.overlay(guest)["members_alive"] == 5))
+        eventually(lambda: self.overlay(guest)["members_alive"] == 5)
         self.assertEqual(self.overlay(late)["members_alive"], 1)
         # The ring outlives a restart, though the definition names the old key.
         self.daemons[3].stop()
         self.daemons[3].start()
-        self.assertTrue(until(lambda: self.overlay(self.daemons[3])["members_alive"] == 5))
+        eventually(lambda: self.overlay(self.daemons[3])["members_alive"] == 5)
         self.assertEqual(self.keys(self.daemons[3])["held"], [2])
 
     def test_waits_for_the_dead_and_names_them(self):
         self.make(detection=SLOW_DEATHS)
         self.daemons[3].stop(9)
-        self.assertTrue(until(lambda: self.overlay(self.daemons[0])["members_dead"] == 1))
+        eventually(lambda: self.overlay(self.daemons[0])["members_dead"] == 1)
         code, out, err = self.daemons[0].run("keys", "rotate", "--wait", "--give-up", "3")
         self.assertEqual(code, 5, out)
         self.assertIn("m3 (dead for", err)
         self.assertIn("grapevine retire", err)
-        self.assertTrue(until(lambda: self.keys(self.daemons[1])["stage"] == "install"))
+        eventually(lambda: self.keys(self.daemons[1])["stage"] == "install")
         self.ok(self.daemons[0].run("keys", "rotate", "--without", "m3", "--wait", "--give-up",
                                     "60"))
         self.assertEqual(self.keys(self.daemons[1])["held"], [2])
-        self.assertTrue(until(lambda: not self.keys(self.daemons[0])["is_driving"]))
+        eventually(lambda: not self.keys(self.daemons[0])["is_driving"])
         for daemon in self.daemons[:3]:
-            self.assertTrue(until(lambda d=daemon: self.keys(d)["is_complete"]))
+            eventually(lambda d=daemon: self.keys(d)["is_complete"])
             page = self.ok(daemon.run("keys", "status"))
             self.assertNotIn("waiting for", page)
             self.assertIn("without the new key: m3", page)
@@ -125,21 +130,21 @@ class Keys(unittest.TestCase):
             self.ok(away.run("service", "register", f"web{key}", "--port", 80))
             self.ok(away.run("record", "set", "kept", "yes"))
             away.stop()
-            self.assertTrue(until(lambda: self.overlay(driver)["members_left"] == 1))
+            eventually(lambda: self.overlay(driver)["members_left"] == 1)
             self.ok(driver.run("keys", "rotate", "--wait"))
             away.start()
             self.assertEqual(self.overlay(away)["members_alive"], 1)
             self.ok(away.run("join", self.ok(driver.run("invite")).strip(), "--wait", 50))
             for _ in ("invited", "restarted"):
-                self.assertTrue(until(lambda a=away: self.overlay(a)["members_alive"] == 4))
-                self.assertTrue(until(lambda a=away, k=key: self.keys(a)["held"] == [k]
-                                      and self.keys(a)["epoch"] > 0))
+                eventually(lambda a=away: self.overlay(a)["members_alive"] == 4)
+                eventually(lambda a=away, k=key: self.keys(a)["held"] == [k]
+                           and self.keys(a)["epoch"] > 0)
                 self.assertEqual(self.overlay(away)["id"], identity)
                 self.assertIn("kept", self.ok(away.run("record", "list")))
                 self.ok(driver.run("service", "wait", f"web{key}"))
                 away.stop()
                 away.start()
-            self.assertTrue(until(lambda: self.overlay(driver)["members_alive"] == 4))
+            eventually(lambda: self.overlay(driver)["members_alive"] == 4)
         other = self.start("--name", "other", "--overlay", "demo", "--bind", "127.0.0.1:0")
         self.ok(other.run("keys", "rotate", "--wait"))
         self.ok(other.run("keys", "rotate", "--wait"))
@@ -152,8 +157,8 @@ class Keys(unittest.TestCase):
         self.make("--operator", self.public)
         for number, daemon in enumerate(self.daemons):
             self.ok(daemon.run("record", "set", "bad", str(number)))
-        self.assertTrue(until(lambda: "bad" in self.ok(
-            self.daemons[0].run("record", "list", "--member", "m3"))))
+        eventually(lambda: "bad" in self.ok(
+            self.daemons[0].run("record", "list", "--member", "m3")))
         code, _, err = self.daemons[1].run("keys", "rotate")
         self.assertEqual(code, 1)
         self.assertIn("--operator-key", err)
@@ -161,18 +166,14 @@ class Keys(unittest.TestCase):
         self.daemons[3].stop()
         self.ok(self.daemons[1].run("wipe", "records", "--operator-key", self.key_file))
         self.daemons[3].start()
-        self.assertTrue(until(lambda: self.overlay(self.daemons[3])["members_alive"] == 4))
+        eventually(lambda: self.overlay(self.daemons[3])["members_alive"] == 4)
 
         def is_clean():
             return all("bad" not in self.ok(daemon.run("record", "list", "--member", f"m{n}"))
                        for daemon in self.daemons for n in range(4))
-        self.assertTrue(until(is_clean))
+        eventually(is_clean)
         self.assertIn("records", self.ok(self.daemons[2].run("wipe")))
         self.ok(self.daemons[1].run("record", "set", "good", "1"))
-        self.assertTrue(until(lambda: "good" in self.ok(
-            self.daemons[3].run("record", "list", "--member", "m1"))))
+        eventually(lambda: "good" in self.ok(
+            self.daemons[3].run("record", "list", "--member", "m1")))
         self.ok(self.daemons[0].run("keys", "rotate", "--operator-key", self.key_file, "--wait"))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,8 +10,13 @@ import random
 import threading
 import time
 
-from daemons import PATIENCE
-from harness import KEY, SEED, SOAK, Failed, agents, check, main, tell, wait_until
+import pytest
+
+from harness.agents import KEY, agents
+from harness.claims import SEED, SOAK, check, tell
+from harness.waiting import PATIENCE, Failed, eventually
+
+pytestmark = [pytest.mark.scenario, pytest.mark.sanitized, pytest.mark.soak]
 
 ROUNDS = 200 if SOAK else 50
 KEYS = 40
@@ -133,9 +138,9 @@ def test_nothing_acknowledged_is_lost():
                 writer.start()
             if number % 5 == 0:
                 # On a slow machine the random time alone would leave too little to lose.
-                wait_until(lambda: all(writer.count > least or not writer.is_alive()
+                eventually(lambda: all(writer.count > least or not writer.is_alive()
                                        for writer, least in zip(writers, (5, 1, 5))),
-                           PATIENCE, "writes are acknowledged")
+                           "writes are acknowledged")
             time.sleep(dice.uniform(0, 0.25))
             agent.kill()
             for writer in writers:
@@ -159,7 +164,3 @@ def test_nothing_acknowledged_is_lost():
         check(written > ROUNDS, "no acknowledged record key is lost", written)
         check(shared > ROUNDS, f"none of {shared} acknowledged writes of the map is lost")
         check(made > ROUNDS / 5, "no acknowledged overlay is lost or comes back", made)
-
-
-if __name__ == "__main__":
-    main(globals())

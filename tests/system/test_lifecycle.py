@@ -10,10 +10,11 @@ import ssl
 import subprocess
 import tempfile
 
-from daemons import PATIENCE, SLOW_DEATHS, run
-from harness import (KEY, OTHER_KEY, Agent, Follower, agents, all_see, check, cluster, end,
-                     free_port, main, skip, tell, wait_until)
-from state_files import stored_values
+from harness.agents import KEY, OTHER_KEY, Agent, Follower, agents, all_see, cluster, end
+from harness.claims import check, skip, tell
+from harness.daemons import SLOW_DEATHS, free_port, run
+from harness.state_files import stored_values
+from harness.waiting import PATIENCE, eventually
 
 MIB = 1024 * 1024
 
@@ -60,17 +61,16 @@ def test_a_member_comes_back_by_its_peer_cache_when_every_seed_is_gone():
     with agents(cluster(3, *SLOW_DEATHS)) as daemons:
         all_see(daemons)
         peer = bytes.fromhex(daemons["d2"].view()["id"])
-        wait_until(lambda: any(peer in value or peer[::-1] in value
+        eventually(lambda: any(peer in value or peer[::-1] in value
                                for value in stored_values(daemons["d3"].state, "peers")),
-                   PATIENCE, "d3 has d2 in its peer cache")
+                   "d3 has d2 in its peer cache")
         for name in ("d3", "d1"):
             daemons[name].kill()
-        wait_until(lambda: daemons["d2"].status_of("d3") == "dead", PATIENCE, "d3 is seen dead")
+        eventually(lambda: daemons["d2"].status_of("d3") == "dead", "d3 is seen dead")
         daemons["d3"].start()
-        _, seconds = wait_until(lambda: daemons["d3"].sees("d2", "d3")
-                                and daemons["d2"].sees("d2", "d3"), 30, "d3 is back")
+        eventually(lambda: daemons["d3"].sees("d2", "d3")
+                   and daemons["d2"].sees("d2", "d3"), "d3 is back", seconds=30)
         check(True, "the only seed is down for good: d3 finds d2 by its own memory")
-        tell(f"after {seconds:.1f} s")
 
 
 def test_sigterm_is_a_leave_and_no_death():
@@ -79,8 +79,8 @@ def test_sigterm_is_a_leave_and_no_death():
         follower = Follower(daemons["d1"], "members=1&events=0")
         code = daemons["d3"].stop(signal.SIGTERM)
         check(code == 0, "the daemon ends with 0", code)
-        wait_until(lambda: all(daemons[n].status_of("d3") == "left" for n in ("d1", "d2")),
-                   PATIENCE, "d3 has left everywhere")
+        eventually(lambda: all(daemons[n].status_of("d3") == "left" for n in ("d1", "d2")),
+                   "d3 has left everywhere")
 
         def kinds(name):
             return [item["kind"] for item in list(follower.items)
@@ -89,7 +89,7 @@ def test_sigterm_is_a_leave_and_no_death():
         # When d1 has detected a later death, it would have detected that of d3 too.
         before = len(kinds("d2"))
         daemons["d2"].kill()
-        wait_until(lambda: "died" in kinds("d2")[before:], PATIENCE, "d2 is seen dead")
+        eventually(lambda: "died" in kinds("d2")[before:], "d2 is seen dead")
         check(kinds("d3")[-1:] == ["left"], "nobody suspects it or calls it dead afterwards",
               kinds("d3"))
         follower.close()
@@ -108,14 +108,13 @@ def test_sighup_adds_changes_and_removes_overlays():
             overlay_text("one", ports[0], more='labels = { rack = "r7" }')
             + overlay_text("three", ports[2]))
         agent.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: names() == {"one", "three"}, PATIENCE, "one overlay comes, one goes")
+        eventually(lambda: names() == {"one", "three"}, "one overlay comes, one goes")
         check(True, "SIGHUP: the new overlay is added, the missing one left")
-        wait_until(lambda: agent.view("one")["labels"] == {"rack": "r7"}, PATIENCE, "labels change")
+        eventually(lambda: agent.view("one")["labels"] == {"rack": "r7"}, "labels change")
         check(True, "SIGHUP: changed labels are told")
         agent.config.write_text("[overlay.one]\nbnid = 1\n")
         agent.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: "did you mean bind?" in agent.log(), PATIENCE,
-                   "the problem is in the log")
+        eventually(lambda: "did you mean bind?" in agent.log(), "the problem is in the log")
         check(names() == {"one", "three"}, "a file with a problem changes nothing", names())
 
 
@@ -166,7 +165,7 @@ def test_patch_changes_labels_while_it_runs():
         before = second["d2"].view()["incarnation"]
         answer = second["d2"].ask_overlay("PATCH", "", {"labels": {"rack": "r9"}})
         check(answer.status == 200, "PATCH is accepted", answer.text)
-        wait_until(lambda: daemons["d1"].members()["d2"]["labels"] == {"rack": "r9"}, PATIENCE,
+        eventually(lambda: daemons["d1"].members()["d2"]["labels"] == {"rack": "r9"},
                    "d1 sees the new label")
         check(second["d2"].view()["incarnation"] >= before,
               "the others see it, and nobody restarted")
@@ -212,12 +211,12 @@ def test_a_dual_stack_overlay_is_reached_by_both_families():
             "d4": [*common, "--bind", "127.0.0.1:0", "--seed", f"127.0.0.1:{port}"],
             "d6": [*common, "--bind", "[::1]:0", "--seed", f"[::1]:{port}"]}) as daemons:
         pairs = [("d1", "d4"), ("d1", "d6"), ("d4", "d1"), ("d6", "d1")]
-        wait_until(lambda: all(daemons[a].status_of(b) == "alive" for a, b in pairs), 20,
-                   "d1 meets both")
+        eventually(lambda: all(daemons[a].status_of(b) == "alive" for a, b in pairs),
+                   "d1 meets both", seconds=20)
         check(True, "[::]:PORT takes one member by 127.0.0.1 and another by ::1")
         followers = [Follower(daemons[n]) for n in ("d4", "d6")]
         daemons["d1"].publish("t", "to both")
-        wait_until(lambda: all(f.payloads() == ["to both"] for f in followers), PATIENCE, "event")
+        eventually(lambda: all(f.payloads() == ["to both"] for f in followers), "event")
         check(True, "both hear its events")
         for follower in followers:
             follower.close()
@@ -231,16 +230,15 @@ def test_two_overlays_of_one_daemon_know_nothing_of_each_other():
                   "--seed", f"127.0.0.1:{ports[0]}"],
             "r": ["--overlay", "right", "--key", OTHER_KEY, "--profile", "fast", "--bind",
                   "127.0.0.1:0", "--seed", f"127.0.0.1:{ports[1]}"]}) as others:
-        wait_until(lambda: others["l"].sees("l", "d1", overlay="left")
-                   and others["r"].sees("r", "d1", overlay="right"), 20, "both meet d1")
+        eventually(lambda: others["l"].sees("l", "d1", overlay="left")
+                   and others["r"].sees("r", "d1", overlay="right"), "both meet d1", seconds=20)
         followers = {name: Follower(others[name], overlay=overlay)
                      for name, overlay in (("l", "left"), ("r", "right"))}
         agent.publish("t", "for the left", overlay="left")
         agent.publish("t", "for the right", overlay="right")
         for overlay in ("left", "right"):
             agent.publish("t", "marker", overlay=overlay)
-        wait_until(lambda: all("marker" in f.payloads() for f in followers.values()), PATIENCE,
-                   "events")
+        eventually(lambda: all("marker" in f.payloads() for f in followers.values()), "events")
         heard = {name: f.payloads() for name, f in followers.items()}
         check(heard == {"l": ["for the left", "marker"], "r": ["for the right", "marker"]},
               "events stay in their overlay", heard)
@@ -258,8 +256,8 @@ def test_readiness_waits_for_as_many_members_as_it_is_told():
     with agents({"d1": arguments["d1"]}) as first:
         check(first["d1"].ask("GET", "/v1/ready").status == 503, "alone it is not ready")
         with agents({"d2": arguments["d2"]}):
-            wait_until(lambda: first["d1"].ask("GET", "/v1/ready").status == 200, 20,
-                       "with a second member it is")
+            eventually(lambda: first["d1"].ask("GET", "/v1/ready").status == 200,
+                       "with a second member it is", seconds=20)
 
 
 def test_systemd_hears_when_it_is_ready_and_when_it_stops():
@@ -316,8 +314,8 @@ def test_a_log_that_nobody_reads_holds_up_nothing():
     with logging_to_a_pipe() as (agent, reader):
         os.close(reader)
         log_more_than_fits(agent)
-        wait_until(lambda: agent.metrics()["grapevine_log_lines_dropped_total"] > 0, 20,
-                   "lost lines are counted")
+        eventually(lambda: agent.metrics()["grapevine_log_lines_dropped_total"] > 0,
+                   "lost lines are counted", seconds=20)
         check(agent.stop() == 0, "with a log reader that has gone all goes on, too")
 
 
@@ -332,13 +330,13 @@ def test_as_process_1_of_a_container():
         try:
             agent.start()
             first = children_of(agent.process.pid)[0]
-            wait_until(lambda: agent.counters()["samples_taken_total"] >= 3, 30, "samples")
-            wait_until(lambda: not any(is_zombie(pid) for pid in children_of(first)), PATIENCE,
+            eventually(lambda: agent.counters()["samples_taken_total"] >= 3, "samples", seconds=30)
+            eventually(lambda: not any(is_zombie(pid) for pid in children_of(first)),
                        "orphans of its samples are reaped")
             os.kill(first, signal.SIGTERM)
-            check(agent.process.wait(20) == 0, "SIGTERM ends process 1")
+            check(agent.process.wait(PATIENCE) == 0, "SIGTERM ends process 1")
             agent.launch()
-            wait_until(lambda: ends_by_sigterm(agent.process), PATIENCE, "it ends while it starts")
+            eventually(lambda: ends_by_sigterm(agent.process), "it ends while it starts")
         finally:
             end(agent)
     return None
@@ -401,7 +399,7 @@ def test_a_subscriber_that_was_away_continues_where_it_stopped():
         follower = Follower(daemons["d2"], "topic=t")
         for number in range(50):
             daemons["d1"].publish("t", f"{number}")
-        wait_until(lambda: len(follower.events()) >= 20, PATIENCE, "events flow")
+        eventually(lambda: len(follower.events()) >= 20, "events flow")
         follower.close()
         seen, cursor = follower.payloads(), follower.cursor
         for number in range(50, 150):
@@ -409,7 +407,7 @@ def test_a_subscriber_that_was_away_continues_where_it_stopped():
         # Exactly what `seen` holds may end in the middle of an item; the cursor says where.
         follower = Follower(daemons["d2"], "topic=t", cursor=cursor)
         daemons["d1"].publish("t", "marker")
-        wait_until(lambda: "marker" in follower.payloads(), PATIENCE, "the rest arrives")
+        eventually(lambda: "marker" in follower.payloads(), "the rest arrives")
         everything = seen + follower.payloads()[:-1]
         check(everything == [str(n) for n in range(150)], "nothing is lost, nothing comes twice",
               everything)
@@ -424,9 +422,8 @@ def test_the_largest_payload_arrives_and_one_byte_more_is_refused():
         payload = "".join(chr(97 + i * i % 26) for i in range(MIB))
         answer = daemons["d1"].publish("large", payload)
         check(answer.status == 202, "1 MiB is accepted", answer.text)
-        _, seconds = wait_until(follower.events, 30, "1 MiB arrives")
+        eventually(follower.events, "1 MiB arrives", seconds=30)
         check(follower.payloads() == [payload], "1 MiB arrives as it was")
-        tell(f"after {seconds * 1000:.0f} ms")
         answer = daemons["d1"].publish("large", payload + "x")
         check(answer.status == 413 and "1048576" in answer.text, "1 MiB + 1 is refused: 413",
               answer.status, answer.text)
@@ -458,7 +455,7 @@ def test_a_token_opens_no_more_than_its_scope():
 
 def refuses(claim, words, *arguments):
     code, _, error = run("agent", "--http-bind", "127.0.0.1:0", "--start-patience", "0s",
-                         *arguments, timeout=20)
+                         *arguments, timeout=PATIENCE)
     check(code != 0 and "error: " in error and "cure: " in error
           and all(word in error for word in words), claim, code, error)
 
@@ -518,9 +515,8 @@ def test_a_full_disk_is_told_and_survived():
                 tell(refused.text)
                 check(agent.sees("d1"), "the daemon goes on answering")
                 (disk / "filling").unlink()
-                wait_until(lambda: agent.ask_overlay(
-                    "PUT", "/record/after", {"value": "room"}).status == 200, PATIENCE,
-                           "room again")
+                eventually(lambda: agent.ask_overlay(
+                    "PUT", "/record/after", {"value": "room"}).status == 200, "room again")
                 check(True, "with room again it writes again")
                 agent.kill()
                 agent.start()
@@ -544,7 +540,3 @@ def fill_record(agent):
         if answer.status >= 300:
             return answer
     return None
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -9,16 +9,16 @@ import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 
-from daemons import BINARY, UNREACHABLE, Daemon, end_with_parent, environment, run
+import pytest
 
-SKIPPED = 77
-ISOLATED = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--mount", "sh",
-            "-ec", "PATH=$PATH:/sbin; ip link set lo up; for each in /var/lib /run /etc/grapevine; "
-            'do [ ! -d $each ] || mount -t tmpfs none $each; done; exec "$@"', "sh"]
+from harness.daemons import BINARY, UNREACHABLE, Daemon, end_with_parent, environment, run
+
+pytestmark = pytest.mark.isolated("for each in /var/lib /run /etc/grapevine; do "
+                                  "[ ! -d $each ] || mount -t tmpfs none $each; done")
+
 NOTE = "note: using the demo"
 
 
@@ -123,17 +123,3 @@ class LivingDemo(unittest.TestCase):
         self.folder.mkdir()
         self.first_daemon()
         self.assertFalse(self.is_demo_used(TMPDIR=str(above)))
-
-
-def setUpModule() -> None:
-    if "IS_ISOLATED" not in os.environ:
-        raise unittest.SkipTest("run this file as a program, which makes its namespaces")
-
-
-if __name__ == "__main__":
-    if "IS_ISOLATED" in os.environ:
-        unittest.main()
-    if subprocess.run([*ISOLATED, "true"], check=False).returncode != 0:
-        print("LEFT OUT: this user may not make namespaces")
-        sys.exit(SKIPPED)
-    os.execvp(ISOLATED[0], [*ISOLATED, "env", "IS_ISOLATED=1", sys.executable, *sys.argv])

@@ -8,10 +8,14 @@ import subprocess
 import time
 import unittest
 
-from daemons import BINARY, environment
+import pytest
+
+from harness.daemons import BINARY, environment
+from harness.waiting import PATIENCE
+
+pytestmark = pytest.mark.scenario
 
 NODE = pathlib.Path(BINARY).resolve().parent / "grapevine-maelstrom"
-PATIENCE = 20
 
 
 class Net:
@@ -134,7 +138,3 @@ class Maelstrom(unittest.TestCase):
                               timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, 2)
         self.assertIn("fastest not in {direct,gathered,rumor}", done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

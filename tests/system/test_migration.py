@@ -14,22 +14,23 @@ import json
 import os
 import pathlib
 import re
-import sys
 import threading
 import tomllib
 
-from daemons import PATIENCE
-from harness import KEY, check, main, tell, wait_until
-from hosts import CLONE, Network, Terminal
-from pages import CHECKOUT, read_examples, split_commands
-from reading import CONFIG
-from test_documents import SKIPPED, become_root, why_not
-
-sys.path.insert(0, str(CHECKOUT / "tests" / "conformance" / "gossiperl"))
+import pytest
 
 from client import LibraryClient
+from harness.agents import KEY
+from harness.claims import check, tell
+from harness.daemons import CHECKOUT
+from harness.hosts import CLONE, Network, Terminal
+from harness.pages import read_examples, split_commands
+from harness.reading import CONFIG
+from harness.waiting import PATIENCE, eventually
 from protocol import STRING
 from station import Address
+
+pytestmark = [pytest.mark.scenario, pytest.mark.root]
 
 PAGE = "docs/guide/gossiperl.md"
 EXAMPLES = read_examples(PAGE, (CHECKOUT / PAGE).read_text())
@@ -94,7 +95,7 @@ class Site:
         with concurrent.futures.ThreadPoolExecutor(1) as thread:
             instance = self._cleanup.enter_context(thread.submit(make).result())
         instance.digest()
-        wait_until(lambda: instance.count("digestSubscribeAck"), PATIENCE, "it has subscribed")
+        eventually(lambda: instance.count("digestSubscribeAck"), "it has subscribed")
         self.instances.append(instance)
 
     def follow(self, step):
@@ -120,7 +121,7 @@ class Site:
         code = attempt()
         # The systemctl of these hosts does not wait for the end of a reload.
         if code and command.startswith("grapevine members"):
-            wait_until(lambda: attempt() == 0, PATIENCE, command)
+            eventually(lambda: attempt() == 0, command)
         elif code != 0:
             check(False, f"{self.host.name}: {command}", code, self._terminal.shown())
         return self._terminal.shown()
@@ -177,13 +178,13 @@ class Traffic(threading.Thread):
         def is_flowing():
             return all(any(text.startswith(one.host.name) and int(text.split()[1]) >= begin
                            for text in other.heard()[-1]) for one, other in self.pairs)
-        wait_until(is_flowing, PATIENCE, "all applications hear each other")
+        eventually(is_flowing, "all applications hear each other")
 
     def check_none_is_lost(self, begin, claim):
         self.await_all_pairs()
         end = len(self.sent)
         with contextlib.suppress(AssertionError):  # The check names what is missing.
-            wait_until(lambda: not self.missing(begin, end), PATIENCE, claim)
+            eventually(lambda: not self.missing(begin, end), claim)
         missing = self.missing(begin, end)
         check(not missing, claim, missing[:20])
 
@@ -215,7 +216,7 @@ def test_the_guide_loses_and_doubles_no_acknowledged_message():
         def bridge(site, members):
             site.follow(2)
             look = split_commands(examples(2)[-1])[-1].text
-            wait_until(lambda: site.run(look).count("alive") == members, PATIENCE, look)
+            eventually(lambda: site.run(look).count("alive") == members, look)
 
         replace(alpha)
         chain = alpha.run("openssl s_client -connect 127.0.0.1:8080 -showcerts")
@@ -247,11 +248,3 @@ def test_the_guide_loses_and_doubles_no_acknowledged_message():
         for example in EXAMPLES:
             if example.kind == "toml" and not example.section[0].isdigit():
                 alpha.run(f"cat > {CONFIG} << 'END'\n{example.text}\nEND\ngrapevine agent --check")
-
-
-if __name__ == "__main__":
-    become_root()
-    if reason := why_not():
-        print(f"SKIPPED: it takes root, or user namespaces, to make hosts: {reason}")
-        sys.exit(SKIPPED)
-    main(globals())

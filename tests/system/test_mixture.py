@@ -1,6 +1,6 @@
 """Daemons of a release and of today in one overlay: tests/compatibility/README.md.
 
-Runs in `./dev soak`, or when a test is named: the released programs must be built first, which
+Runs in `./dev test upgrades`, because the released programs must be built first, which
 takes long. Each test runs with every recorded release. GRAPEVINE_ONLY_RELEASE=COMMIT selects one,
 and GRAPEVINE_RELEASED can then name its program. GRAPEVINE_BINARY is the program of today.
 """
@@ -12,81 +12,19 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
-from collections.abc import Callable
-from typing import NamedTuple
-from unittest import mock
 
-import daemons
 from days import check_absences
-from harness import (BINARY, SOAK, Agent, Failed, Follower, all_see, check, end, main, tell,
-                     wait_until)
+from harness import daemons
+from harness.agents import Follower, all_see, end
+from harness.claims import check
+from harness.daemons import BINARY
+from harness.waiting import Failed, eventually
+from releases import RELEASE_WITHOUT_SERVICES, Member, with_each_release
 
-COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
-RELEASES = sorted(path.parent.name for path in COMPATIBILITY.glob("*/expected.json"))
-# Its members pass services on, but cannot register or list them.
-RELEASE_WITHOUT_SERVICES = "eab10b4"
 # It has services, but no policies, and its drains do not ask the readers.
 RELEASE_WITHOUT_READERS = "3e04c9e"
 EVENTS = 200
-
-
-class Release(NamedTuple):
-    commit: str
-    program: str
-
-
-@functools.cache
-def selected_releases() -> list[Release]:
-    only, program = os.environ.get("GRAPEVINE_ONLY_RELEASE"), os.environ.get("GRAPEVINE_RELEASED")
-    if (only or program) and only not in RELEASES:
-        raise Failed(f"set GRAPEVINE_ONLY_RELEASE to one of {', '.join(RELEASES)}")
-    return [Release(commit, program or build(commit)) for commit in ([only] if only else RELEASES)]
-
-
-def build(commit: str) -> str:
-    tell(f"building {commit}, once: this takes some minutes")
-    done = subprocess.run([COMPATIBILITY / "build_release.sh", commit], text=True, check=False,
-                          stdout=subprocess.PIPE)
-    if done.returncode != 0:
-        raise Failed(f"{commit} could not be built; or set GRAPEVINE_ONLY_RELEASE={commit} and "
-                     "name its program in GRAPEVINE_RELEASED")
-    return done.stdout.strip()
-
-
-def with_each_release(test: Callable[[Release], None]) -> Callable[[], None]:
-    def run() -> None:
-        for release in selected_releases():
-            tell(f"with the release {release.commit}")
-            test(release)
-    return run
-
-
-class Member(Agent):
-    """A daemon whose program can be another than that of today, and another at the next start."""
-
-    def __init__(self, program, name, folder, *arguments):
-        super().__init__("--name", name, "--bind", "127.0.0.1:0", "--profile", "fast", *arguments,
-                         folder=folder)
-        self.name = name
-        self.program = program
-
-    def start(self, patience=20):
-        with mock.patch.object(daemons, "BINARY", self.program):
-            return super().start(patience)
-
-    def ok(self, *arguments):
-        """A command of the member's own program."""
-        with mock.patch.object(daemons, "BINARY", self.program):
-            code, out, err = self.run(*arguments)
-        if code != 0:
-            raise Failed(f"{self.name}: grapevine {' '.join(map(str, arguments))}: {err}")
-        return out
-
-    def entry(self, key):
-        answer = self.ask_overlay("GET", f"/state/{key}")
-        return answer.json if answer.status == 200 else None
 
 
 @contextlib.contextmanager
@@ -121,8 +59,8 @@ def check_events(members, story):
                 raise Failed(f"{name} refuses an event: {answer.text}")
     wanted = [str(number) for number in range(EVENTS)]
     for name, follower in followers.items():
-        wait_until(lambda all_of=follower: len(all_of.events()) >= EVENTS * len(members), 30,
-                   f"{name} has all events")
+        eventually(lambda all_of=follower: len(all_of.events()) >= EVENTS * len(members),
+                   f"{name} has all events", seconds=30)
         for publisher in members:
             got = [event["payload"] for event in follower.events()
                    if event["topic"] == f"{story}.{publisher}"]
@@ -136,7 +74,7 @@ def check_map(members, story):
     """Values, counters, sets and deletions, each by a member of another program than the reader."""
     def everywhere(key, holds, what):
         for name, member in members.items():
-            wait_until(lambda of=member: holds(of.entry(key)), 20, f"{name}: {key}: {what}")
+            eventually(lambda of=member: holds(of.entry(key)), f"{name}: {key}: {what}", seconds=20)
 
     names = list(members)
     for name, member in members.items():
@@ -166,18 +104,18 @@ def check_records(members, story):
                 answer = of.ask_overlay("GET", f"/members/{by}/record")
                 return answer.status == 200 and {"story": f"{story} {by}"} in [
                     {item["key"]: item.get("value")} for item in answer.json["items"]]
-            wait_until(is_there, 20, f"{reader.name} knows the record of {name}")
+            eventually(is_there, f"{reader.name} knows the record of {name}", seconds=20)
     check(True, f"{story}: everybody knows all records")
 
 
 def check_services_pass_through(members):
     """Members of the release carry services, and do not know them."""
     members["new1"].ok("service", "register", "web", "--port", "80")
-    wait_until(lambda: members["new2"].ask_overlay("GET", "/services/web").json["instances"], 20,
-               "new2 knows the service of new1")
+    eventually(lambda: members["new2"].ask_overlay("GET", "/services/web").json["instances"],
+               "new2 knows the service of new1", seconds=20)
     members["new1"].ok("service", "deregister", "web")
-    wait_until(lambda: not members["new2"].ask_overlay("GET", "/services/web").json["instances"],
-               20, "new2 knows that it is gone")
+    eventually(lambda: not members["new2"].ask_overlay("GET", "/services/web").json["instances"],
+               "new2 knows that it is gone", seconds=20)
     check(True, "services pass through members of the release")
 
 
@@ -189,8 +127,8 @@ def wait_for_instances(members: dict[str, Member], service: str, available: list
         return (sorted(each["host"] for each in answer["instances"]) == sorted(available) and
                 {each["host"]: each["status"] for each in answer["missing"]} == (missing or {}))
     for name, member in members.items():
-        wait_until(functools.partial(is_listed, member), 20,
-                   f"{name} lists {service} on {available}, and misses {missing}")
+        eventually(functools.partial(is_listed, member),
+                   f"{name} lists {service} on {available}, and misses {missing}", seconds=20)
 
 
 def check_services(members: dict[str, Member], service: str) -> None:
@@ -241,8 +179,8 @@ def test_old_and_new_members_understand_each_other(release):
             answer = json.loads(members[driver].ok("keys", "rotate", "--wait", "--json"))
             check(answer["is_complete"], f"{driver} rotates the key of all", answer)
             for name, member in members.items():
-                wait_until(lambda of=member: of.ask_overlay("GET", "/keys").json["held"] == held,
-                           20, f"{name} holds only the new key")
+                eventually(lambda of=member: of.ask_overlay("GET", "/keys").json["held"] == held,
+                           f"{name} holds only the new key", seconds=20)
         check_events(members, "rotated")
         if release.commit == RELEASE_WITHOUT_SERVICES:
             check_services_pass_through(members)
@@ -257,10 +195,10 @@ def test_old_and_new_members_understand_each_other(release):
 
 def check_older_daemons_are_spared(old, new):
     older = [("old1", "assumed"), ("old2", "assumed")]
-    wait_until(lambda: older == [
+    eventually(lambda: older == [
         (each["host"], each["state"]) for each in
         json.loads(new.ok("service", "drain", "db", "--json"))["readers"]
-        if each["kind"] == "daemon"], 20, "a drain names the older daemons, and only them")
+        if each["kind"] == "daemon"], "a drain names the older daemons, and only them", seconds=20)
     code, _, err = old.run("service", "drain", "db")
     check(code == 0 and "after 10 s" in err, "an older daemon gets the time it expects", err)
     answer = new.ask_overlay("POST", "/wipes", {"part": "state", "operator": "A" * 43})
@@ -313,11 +251,11 @@ def test_policies_and_external_services_leave_a_release_its_lists(release):
         wait_for_instances(olds, "web", ["old1", "new1", "new2"])
         wait_for_instances(olds, "db", ["new1", "new2"])
         check(True, "the release lists all instances, and an external one for each checker")
-        wait_until(lambda: len(reader.ask_overlay("GET", "/services/db").json["instances"]) == 1,
-                   20, "today's program lists it once")
+        eventually(lambda: len(reader.ask_overlay("GET", "/services/db").json["instances"]) == 1,
+                   "today's program lists it once", seconds=20)
         wait_for_instances(news, "web", ["old1"], {"new1": "passing", "new2": "passing"})
         # A host is silent after 15 pings without an answer, and 8 to a witness.
-        wait_until(lambda: reader.counters()["path_watch_pings_total"] > 30, 40, "it pings")
+        eventually(lambda: reader.counters()["path_watch_pings_total"] > 30, "it pings", seconds=40)
         check(reader.metrics()["grapevine_paths_silent"] == 0, "the release answers these pings")
 
 
@@ -326,8 +264,8 @@ def test_each_notices_the_death_of_the_other(release):
     def wait_for_death(members, victim):
         for name, member in members.items():
             if name != victim:
-                wait_until(lambda of=member: of.status_of(victim) == "dead", 20,
-                           f"{name} notices that {victim} is dead")
+                eventually(lambda of=member: of.status_of(victim) == "dead",
+                           f"{name} notices that {victim} is dead", seconds=20)
 
     with mixture(release.program) as members:
         for victim in ("old2", "new2"):
@@ -358,11 +296,13 @@ def test_an_upgrade_in_place_and_the_way_back(release):
             old.ok("service", "register", "drained", "--port", "81")
             old.ok("service", "drain", "drained")
         # Nobody invited it, so it finds the others by what it has stored of them, every 10 s.
-        wait_until(lambda: old.ask("GET", "/v1/info").json["uptime_ms"] > 12_000, 20, "12 s of age")
+        eventually(lambda: old.ask("GET", "/v1/info").json["uptime_ms"] > 12_000, "12 s of age",
+                   seconds=20)
         for program, story in ((BINARY, "upgraded"), (released, "returned"), (BINARY, "again")):
             # Written while it is away, and deleted again: it must hear of both.
             members["new1"].ok("state", "put", "short", story)
-            wait_until(lambda: old.entry("short"), 20, "it has the key that will be deleted")
+            eventually(lambda: old.entry("short"), "it has the key that will be deleted",
+                       seconds=20)
             check(old.stop() == 0, "it stops cleanly")
             members["new1"].ok("state", "delete", "short")
             members["old2"].ok("state", "put", "missed", story)
@@ -372,8 +312,8 @@ def test_an_upgrade_in_place_and_the_way_back(release):
             check(old.view()["id"] == identity, f"{story}: it is the same member")
             check(old.entry("kept")["value"] == "through all of it", f"{story}: with its map")
             check(old.ok("record", "get", "kept").strip() == "too", f"{story}: and its record")
-            wait_until(lambda: (old.entry("missed") or {}).get("value") == story and
-                       old.entry("short") is None, 20, "what happened meanwhile is known")
+            eventually(lambda: (old.entry("missed") or {}).get("value") == story and
+                       old.entry("short") is None, "what happened meanwhile is known", seconds=20)
             check_all(members, story)
             if has_services:
                 old.ok("service", "results", "kept")
@@ -404,10 +344,3 @@ def test_the_way_back_needs_no_other_member(release):
                 member.ok("state", "set-add", "numbers", number)
                 dump = member.ok("state", "dump")
                 member.kill()
-
-
-if __name__ == "__main__":
-    if not SOAK and len(sys.argv) == 1:
-        print("skipped: runs in ./dev soak, or with the name of a test")
-        sys.exit(77)
-    main(globals())

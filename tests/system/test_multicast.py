@@ -10,28 +10,16 @@ import pathlib
 import subprocess
 import sys
 import time
-import unittest
 
-from daemons import PATIENCE, Daemon, end_with_parent, until
-from networks import Namespace, Network, why_not
+from harness.agents import KEY, OTHER_KEY
+from harness.daemons import Daemon, end_with_parent
+from harness.networks import Namespace, Network, NetworkTest
+from harness.waiting import PATIENCE, eventually
 
 CONFORMANCE = pathlib.Path(__file__).resolve().parent.parent / "conformance" / "gossiperl"
-KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
-OTHER_KEY = "1:AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA"
 
 
-class Multicast(unittest.TestCase):
-    def setUp(self):
-        reason = why_not()
-        if reason:
-            print(f"\nSKIPPED: {self.id()}: {reason}", flush=True)
-            self.skipTest(reason)
-
-    def add(self, kind):
-        made = kind()
-        self.addCleanup(made.end)
-        return made
-
+class Multicast(NetworkTest):
     def start(self, host, name, *arguments):
         daemon = Daemon("--name", name, *arguments, prefix=host.enter)
         self.addCleanup(daemon.__exit__)
@@ -56,11 +44,11 @@ class Multicast(unittest.TestCase):
 
     def find_each_other(self, daemons):
         names = sorted(daemons)
-        found = until(lambda: all(self.alive(d) == names for d in daemons.values()))
+        found = eventually(lambda: all(self.alive(d) == names for d in daemons.values()))
         self.assertTrue(found, {name: self.alive(d) for name, d in daemons.items()})
 
     def logs(self, daemon, text):
-        self.assertTrue(until(lambda: text in daemon.log()), f"no {text!r} in {daemon.log()}")
+        eventually(lambda: text in daemon.log(), lambda: f"no {text!r} in {daemon.log()}")
 
     def hosts(self, network, count, address):
         hosts = []
@@ -140,8 +128,8 @@ class Multicast(unittest.TestCase):
         for group in groups:
             self.find_each_other(group)
         # Who is found is not announced to at once again: the others' next word may take a while.
-        heard = until(lambda: all(self.counters(daemon)["announcements_foreign_total"] > 0
-                                  for group in groups for daemon in group.values()))
+        heard = eventually(lambda: all(self.counters(daemon)["announcements_foreign_total"] > 0
+                                       for group in groups for daemon in group.values()))
         self.assertTrue(heard, "everybody hears those of the other key")
         for group in groups:
             for daemon in group.values():
@@ -172,8 +160,7 @@ class Multicast(unittest.TestCase):
         network.connect(late, "10.77.0.2/24")
         self.find_each_other(daemons)
         self.logs(daemons["late"], "announces itself in 239.255.94.71:9470 again")
-        self.assertTrue(until(lambda: self.addresses(daemons["early"], "late")
-                              == ["10.77.0.2:9471"]))
+        eventually(lambda: self.addresses(daemons["early"], "late") == ["10.77.0.2:9471"])
 
     def test_an_old_overlay_needs_no_seeds_either(self):
         network = self.add(Network)
@@ -202,10 +189,9 @@ class Multicast(unittest.TestCase):
         for listener in listeners:
             read_until(listener, "digestSubscribeAck")
         # The daemon forwards nothing until it knows of a subscriber on another host.
-        sent = until(lambda: publish("news")["gossiperl_forwarded_total"])
+        sent = eventually(lambda: publish("news")["gossiperl_forwarded_total"])
         self.assertEqual(sent, 1, "one datagram to the group, and no second")
-        self.assertTrue(until(
-            lambda: self.counters(daemons["d0"])["gossiperl_acknowledged_total"] > 0))
+        eventually(lambda: self.counters(daemons["d0"])["gossiperl_acknowledged_total"] > 0)
         publish("marker")
         heard = [read_until(listener, "marker").count("news") for listener in listeners[1:]]
         self.assertEqual(heard, [1, 1])
@@ -221,7 +207,3 @@ class Multicast(unittest.TestCase):
         self.enterContext(client)
         self.addCleanup(client.kill)
         return client
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -3,21 +3,19 @@
 It runs in namespaces of its own, where its daemon of the system hides any real one.
 """
 
-import os
 import pathlib
 import re
 import signal
-import subprocess
-import sys
 import unittest
 
-from daemons import OK, UNREACHABLE, Daemon, run
-from test_grammar import helps
+import pytest
 
-SKIPPED = 77
-ISOLATED = ["unshare", "--map-root-user", "--net", "--mount", "sh", "-ec",
-            'PATH=$PATH:/sbin; ip link set lo up; mount -t tmpfs none /var/lib; '
-            'mount -t tmpfs none /run; mkdir -m 755 /run/grapevine; exec "$@"', "sh"]
+from harness.daemons import OK, UNREACHABLE, Daemon, run
+from spans import helps
+
+pytestmark = pytest.mark.isolated("mount -t tmpfs none /var/lib; mount -t tmpfs none /run; "
+                                  "mkdir -m 755 /run/grapevine")
+
 OVERLAY = ("--overlay", "demo", "--bind", "127.0.0.1:0", "--dns-bind", "127.0.0.1:0")
 
 
@@ -73,17 +71,3 @@ class NamedDaemon(unittest.TestCase):
         code, out, _ = run("token", GRAPEVINE_STATE=self.trial.state)
         self.assertEqual((code, out.strip()),
                          (OK, (self.trial.state / "token").read_text().strip()))
-
-
-def setUpModule() -> None:
-    if "IS_ISOLATED" not in os.environ:
-        raise unittest.SkipTest("run this file as a program, which makes its namespaces")
-
-
-if __name__ == "__main__":
-    if "IS_ISOLATED" in os.environ:
-        unittest.main()
-    if subprocess.run([*ISOLATED, "true"], check=False).returncode != 0:
-        print("LEFT OUT: this user may not make namespaces")
-        sys.exit(SKIPPED)
-    os.execvp(ISOLATED[0], [*ISOLATED, "env", "IS_ISOLATED=1", sys.executable, *sys.argv])

@@ -5,12 +5,14 @@ import math
 import pathlib
 import subprocess
 import tempfile
-import unittest
 
-from daemons import end_with_parent, run
-from discovery import Case, Request, dig
-from test_clients import enter_namespace
-from test_resolvers import DNSMASQ, short
+import pytest
+
+from harness.daemons import end_with_parent, run
+from harness.discovery import ADD_ADDRESSES, DNSMASQ, Case, Request, dig, short
+from harness.waiting import becomes
+
+pytestmark = pytest.mark.isolated(ADD_ADDRESSES)
 
 NAME = "web.one.grapevine.internal"
 WEIGHTS = {"192.0.2.2": 1, "192.0.2.3": 3, "192.0.2.4": 6}
@@ -44,10 +46,10 @@ class Names(Case):
         self.start_resolver()
         port = self.serve("0.0.0.0").server_port
         for address, weight in WEIGHTS.items():
-            self.ok(self.daemon, "service", "register", "web", "--id", f"web-{weight}",
+            self.daemon.ok("service", "register", "web", "--id", f"web-{weight}",
                     "--address", address, "--port", port, "--weight", weight)
-        self.ok(self.daemon, "service", "wait", "web", "--count", len(WEIGHTS))
-        self.becomes(lambda: short(DNSMASQ, NAME) in WEIGHTS, True)
+        self.daemon.ok("service", "wait", "web", "--count", len(WEIGHTS))
+        becomes(lambda: short(DNSMASQ, NAME) in WEIGHTS, True)
         # One process for each request, because curl keeps an address for a minute.
         curl = ["curl", "-sSf", "--noproxy", "*", "-o", "/dev/null", "-w", "%{remote_ip}",
                 f"http://{NAME}:{port}/"]
@@ -65,16 +67,16 @@ class Names(Case):
             self.assertLess(answer.status, 300, answer.text)
 
     def expect_addresses(self, *wanted: str) -> None:
-        self.becomes(lambda: sorted(
+        becomes(lambda: sorted(
             dig(self.daemon, "+short", "web.service.grapevine.internal").split()), list(wanted))
         passing = Request(self.daemon, "health/service/web?passing").answer().json
         self.assertEqual({each["Service"]["Address"] for each in passing}, set(wanted))
 
     def register_flapping(self, address: str, *flags: str) -> None:
-        self.ok(self.daemon, "service", "register", "web", "--id", address, "--address", address,
+        self.daemon.ok("service", "register", "web", "--id", address, "--address", address,
                 "--port", 80, "--ttl", "1h", *flags)
         self.report(address, "passing", *["critical", "passing"] * 3)
-        self.becomes(lambda: address in self.flapping(), True)
+        becomes(lambda: address in self.flapping(), True)
 
     def flapping(self) -> list[str]:
         answer = self.daemon.ask_overlay("GET", "/services/web?status=flapping").json
@@ -88,15 +90,10 @@ class Names(Case):
         self.assertEqual(self.flapping(), [first, second])
         self.report(first, "critical")
         self.expect_addresses(second)
-        self.ok(self.daemon, "service", "register", "web", "--address", steady, "--port", 80)
+        self.daemon.ok("service", "register", "web", "--address", steady, "--port", 80)
         self.expect_addresses(steady)
 
     def test_an_external_instance_that_flaps_is_a_last_resort(self) -> None:
         self.register_flapping("192.0.2.2", "--external")
         self.expect_addresses("192.0.2.2")
         self.assertEqual(self.flapping(), ["192.0.2.2"])
-
-
-if __name__ == "__main__":
-    enter_namespace()
-    unittest.main()

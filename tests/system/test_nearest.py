@@ -5,18 +5,16 @@ own port, which identifies it. test_datacenters.py tests broken lines, which nee
 """
 
 import concurrent.futures
-import contextlib
 import json
 import os
-import signal
-import sys
 
-from daemons import OK, SLOW_DEATHS, run, until
-from discovery import Request, dig
-from harness import Failed, check, main
-from test_lists import DNS_AND_CONSUL, Overlay, becomes, run_in_parallel
-from test_status import events, serve_503
-from watches import SessionWatch
+from harness.claims import check
+from harness.daemons import OK, SLOW_DEATHS, run
+from harness.discovery import Request, dig
+from harness.overlays import DNS_AND_CONSUL, Overlay, events, stopped
+from harness.waiting import Failed, becomes, eventually
+from harness.watches import SessionWatch
+from service_programs import serve_503
 
 NEAR = ("--service-policy", "near")
 
@@ -70,17 +68,6 @@ def by_consul(host, query="passing"):
 def said(host, *command):
     """Without the line breaks, which depend on the width."""
     return " ".join(host.ok(*command).split())
-
-
-@contextlib.contextmanager
-def stopped(*hosts):
-    for host in hosts:
-        os.kill(host.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for host in hosts:
-            os.kill(host.pid, signal.SIGCONT)
 
 
 def test_names_select_a_zone_the_nearest_or_all():
@@ -271,7 +258,7 @@ def test_an_external_service_is_listed_once_and_outlives_a_host_that_checks_it()
             return reader.status_of(listed["host"]) == "dead" and \
                 now["instances"][0]["host"] != listed["host"]
 
-        check(until(is_under_another_host), "it stays when the host dies under which it is listed")
+        eventually(is_under_another_host, "it stays when the host dies under which it is listed")
 
 
 def test_a_bad_policy_is_refused_everywhere():
@@ -297,10 +284,3 @@ def test_a_bad_policy_is_refused_everywhere():
         check(answer.status == 400 and "address" in answer.text, "external needs an address",
               answer.text)
         check(host.local_services() == {}, "nothing was registered", host.local_services())
-
-
-if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        main(globals())
-    elif not run_in_parallel([name for name in list(globals()) if name.startswith("test_")]):
-        sys.exit(1)

@@ -8,7 +8,8 @@ import tempfile
 import unittest
 from typing import Any
 
-from daemons import NO_DEATHS, Daemon, run, until
+from harness.daemons import NO_DEATHS, Daemon, run
+from harness.waiting import eventually
 
 
 class Operators(unittest.TestCase):
@@ -45,9 +46,9 @@ class Operators(unittest.TestCase):
         return daemon
 
     def meet(self, *daemons: Daemon) -> None:
-        self.assertTrue(until(lambda: all(
+        eventually(lambda: all(
             self.ask(daemon, "overlay", "show", "demo")["members_alive"] == len(daemons)
-            for daemon in daemons)))
+            for daemon in daemons))
 
     def restart_both(self, **settings: list[str]) -> None:
         for daemon, other in ((self.one, self.two), (self.two, self.one)):
@@ -58,8 +59,8 @@ class Operators(unittest.TestCase):
             self.meet(daemon, other)
 
     def wait_for(self, daemon: Daemon, condition: str, is_present: bool = True) -> None:
-        self.assertTrue(until(lambda: (condition in daemon.run("status")[1]) == is_present),
-                        daemon.run("status"))
+        eventually(lambda: (condition in daemon.run("status")[1]) == is_present,
+                   lambda: daemon.run("status"))
 
     def test_a_new_operator_undoes_nothing_and_adopts_everything(self) -> None:
         first, second = (self.folder / name for name in ("first.key", "second.key"))
@@ -69,8 +70,7 @@ class Operators(unittest.TestCase):
                         ("config", "propose", "retention_age=10m")):
             self.ok(self.one.run(*command, "--operator-key", first))
         self.ok(self.one.run("record", "set", "later", "1"))
-        self.assertTrue(until(
-            lambda: len(self.ask(self.two, "operator", "decisions")["decisions"]) == 4))
+        eventually(lambda: len(self.ask(self.two, "operator", "decisions")["decisions"]) == 4)
         operators = [self.ok(run("operator", "new", "--out", second))]
         self.restart_both(keys=[self.old_key], operators=operators)
         self.wait_for(self.one, "decisions_unadopted")
@@ -83,7 +83,7 @@ class Operators(unittest.TestCase):
         self.assertEqual(self.ask(self.two, *adopt), adopted, "a second run changes nothing")
         self.wait_for(self.one, "decisions_unadopted", is_present=False)
         new = self.add("new", keys=[self.key], operators=operators, seeds=self.addresses(self.one))
-        self.assertTrue(until(lambda: self.ask(new, "operator", "decisions") == adopted))
+        eventually(lambda: self.ask(new, "operator", "decisions") == adopted)
         self.assertIn("later", self.ok(self.one.run("record", "list")))
 
     def test_a_host_with_an_outdated_invitation_is_named_until_it_is_corrected(self) -> None:
@@ -103,7 +103,7 @@ class Operators(unittest.TestCase):
         late.start()
         self.wait_for(self.one, "decisions_refused", is_present=False)
         decisions = self.ask(self.one, "operator", "decisions")
-        self.assertTrue(until(lambda: self.ask(late, "operator", "decisions") == decisions))
+        eventually(lambda: self.ask(late, "operator", "decisions") == decisions)
 
     def test_a_file_needs_no_keys_only_after_a_rotation(self) -> None:
         self.restart_both()
@@ -146,7 +146,3 @@ class Operators(unittest.TestCase):
         self.ok(self.two.run("join", self.ok(self.one.run("invite")), "--wait", 50))
         self.meet(self.one, self.two)
         self.wait_for(self.two, "key_missing", is_present=False)
-
-
-if __name__ == "__main__":
-    unittest.main()

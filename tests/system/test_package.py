@@ -3,18 +3,19 @@
 import gzip
 import os
 import re
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "packaging"))
+import pytest
 
 import package
-from daemons import BINARY, Daemon, run
-from discovery import dig
-from harness import KEY
+from harness.agents import KEY
+from harness.daemons import BINARY, Daemon, run
+from harness.discovery import dig
 from package import output_of
+
+pytestmark = pytest.mark.scenario
 
 
 class Packages(unittest.TestCase):
@@ -108,7 +109,3 @@ class Packages(unittest.TestCase):
         self.assertIn(f"\n## {version}\n", (package.CHECKOUT / "CHANGELOG.md").read_text())
         for file in (package.HERE / "README.md", *package.HERE.glob("container/*")):
             self.assertEqual(set(re.findall(r"/grapevine:([\d.]+)", file.read_text())), {version})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -8,7 +8,10 @@ import subprocess
 import sys
 import tempfile
 
-from harness import TIMED, check, main, skip
+import pytest
+
+from harness.claims import TIMED, check
+from harness.waiting import PATIENCE
 
 RUN = pathlib.Path(__file__).resolve().parent.parent.parent / "bench" / "peers" / "run"
 NOT_HERE = 3
@@ -22,11 +25,10 @@ def test_grapevine_alone():
             [sys.executable, "-B", RUN, "--systems", "grapevine-fast", "--members", "4",
              "--measures", "join,idle,events,detect", "--runs", "1", "--seconds", "2", "--settle",
              "1", "--rates", "10", "--idle-seconds", "2", "--json", result],
-            capture_output=True, text=True, timeout=180, check=False,
+            capture_output=True, text=True, timeout=3 * PATIENCE, check=False,
             env={**os.environ, "TMPDIR": folder})
         if done.returncode == NOT_HERE or "unshare" in done.stderr:
-            skip("the comparison runs", done.stderr.strip())
-            return
+            pytest.skip(done.stderr.strip())
         check(done.returncode == 0, "the comparison runs", done.stderr)
         document = json.loads(result.read_text())
         check(list(pathlib.Path(folder).iterdir()) == [result], "nothing is left but the result")
@@ -40,7 +42,3 @@ def test_grapevine_alone():
     check(len(found["idle"]["rss_mib"]) == 4 and found["idle"]["bytes_per_second"] > 0,
           "the cost of each is known", found["idle"])
     check("N = 4" in done.stdout and "grapevine-fast" in done.stdout, "the table is printed")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -9,12 +9,12 @@ import threading
 import unittest
 from unittest import mock
 
-from daemons import environment, run
-from pages import CHECKOUT, read_examples
+from harness.daemons import CHECKOUT, environment, run
+from harness.pages import read_examples
+
 
 PIPELINE = CHECKOUT / "examples/pipeline"
-sys.path.insert(0, str(PIPELINE / "python"))
-
+sys.path.append(str(PIPELINE / "python"))
 import traffic
 
 
@@ -71,7 +71,3 @@ class Parts(unittest.TestCase):
                                   env=environment(TMPDIR=folder, INVITATION=""), text=True)
             self.assertNotEqual(done.returncode, 0)
             self.assertRegex(done.stderr, f"{cause}.*\n  cure: ")
-
-
-if __name__ == "__main__":
-    unittest.main()

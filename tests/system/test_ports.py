@@ -1,59 +1,9 @@
 """`service show` and the status say why a caller cannot reach a service whose checks pass."""
 
 import json
-import subprocess
-import sys
-import unittest
 
-from daemons import BINARY, PATIENCE, Daemon, environment, until
-from networks import Namespace
-from test_silence import Hosts, output
-
-# Answers each request. Like MySQL, it counts the connections that end without one.
-SERVER = """import socket, sys
-family = socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET
-with socket.create_server((sys.argv[1], int(sys.argv[2])), family=family) as server:
-    print(flush=True)
-    aborted = 0
-    while True:
-        with server.accept()[0] as link:
-            try:
-                aborted += not link.recv(999)
-                link.send(b"HTTP/1.0 200 OK\\r\\n\\r\\n%d aborted" % aborted)
-            except OSError:
-                aborted += 1
-"""
-
-
-def machine_of(daemon: Daemon) -> Namespace:
-    return vars(daemon)["machine"]
-
-
-class Servers(Hosts):
-    def listen(self, daemon: Daemon, address: str, port: int) -> "subprocess.Popen[bytes]":
-        server = self.launch(daemon, sys.executable, "-c", SERVER, address, str(port),
-                             stdout=subprocess.PIPE)
-        server.stdout.readline()
-        return server
-
-    def problems(self, daemon: Daemon) -> dict[str, dict]:
-        (overlay,) = json.loads(daemon.run("status", "--json")[1])["overlays"]
-        return {each["id"]: each for each in overlay["problems"]}
-
-    def show(self, daemon: Daemon, name: str, name_server: str = "127.0.0.1") -> str:
-        """In one line. The command gets a resolv.conf of its own."""
-        resolver = daemon.folder / "resolv.conf"
-        resolver.write_text(f"nameserver {name_server}\n")
-        ended = subprocess.run(
-            [*machine_of(daemon).enter, "unshare", "--mount", "sh", "-ec",
-             'mount --bind "$0" /etc/resolv.conf; exec "$@"', resolver, BINARY, "service", "show",
-             name, "--url", daemon.url, "--token-file", daemon.state / "token"],
-            env=environment(), capture_output=True, text=True, timeout=PATIENCE, check=True)
-        return " ".join((ended.stdout + ended.stderr).split())
-
-    def shows(self, daemon: Daemon, name: str, text: str) -> None:
-        if not until(lambda: text in self.show(daemon, name)):
-            self.assertIn(text, self.show(daemon, name))
+from harness.serving import Servers, machine_of, output
+from harness.waiting import becomes
 
 
 class Ports(Servers):
@@ -94,15 +44,11 @@ class Ports(Servers):
         def reported() -> set[str]:
             return {each.removeprefix(prefix) for each in self.problems(caller) if prefix in each}
         # The check of plain fails for the same cause, so that is one problem.
-        self.becomes(lambda: reported() - {"plain"}, {"shop", "six"})
-        self.becomes(lambda: ["only at 127.0.0.1" in each["reason"]
-                              for each in self.problems(caller).values()
-                              if "plain" in each["text"]], [True])
+        becomes(lambda: reported() - {"plain"}, {"shop", "six"})
+        becomes(lambda: ["only at 127.0.0.1" in each["reason"]
+                         for each in self.problems(caller).values()
+                         if "plain" in each["text"]], [True])
         self.assertIn("only at 127.0.0.1, but callers get 192.0.2.1",
                       self.problems(caller)[prefix + "shop"]["reason"])
         self.listen(server, "192.0.2.1", 8080)
-        self.becomes(reported, {"six"})
-
-
-if __name__ == "__main__":
-    unittest.main()
+        becomes(reported, {"six"})

@@ -16,9 +16,14 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from daemons import PATIENCE
-from harness import SOAK, Agent, Failed, check, end, main, wait_until
-from state_files import to_first_layout
+import pytest
+
+from harness.agents import Agent, end
+from harness.claims import SOAK, check
+from harness.state_files import to_first_layout
+from harness.waiting import Failed, eventually
+
+pytestmark = [pytest.mark.scenario, pytest.mark.soak]
 
 SOURCE = pathlib.Path(__file__).parent / "stand_ins/recorded_disk.c"
 ARGUMENTS = ("--overlay", "demo", "--bind", "127.0.0.1:0")
@@ -159,7 +164,7 @@ def test_while_an_old_folder_is_converted() -> None:
         before = {"state.db": (agent.state / "state.db").read_bytes()}
         (agent.folder / "journal").unlink()
         agent.start()
-        wait_until(lambda: "was converted" in agent.log(), PATIENCE, "the folder is converted")
+        eventually(lambda: "was converted" in agent.log(), "the folder is converted")
         check_cuts(before, journal_of(agent), {0: held})
 
 
@@ -179,14 +184,10 @@ def test_a_disk_that_turns_read_only() -> None:
         check(agent.ask("GET", "/v1/ready").status == 503, "the daemon is not ready")
         check(agent.ask_overlay("GET", "/state/hits").json["count"] == 3, "reads continue")
         (agent.folder / "read-only").unlink()
-        wait_until(lambda: agent.ask_overlay("PUT", "/state/after", {"value": "a"}).status == 200,
-                   20, "writes work again")
+        eventually(lambda: agent.ask_overlay("PUT", "/state/after", {"value": "a"}).status == 200,
+                   "writes work again", seconds=20)
         held = contents(agent)
         (agent.folder / "read-only").touch()
         agent.stop()
         (agent.folder / "read-only").unlink()
         check(contents(agent.start()) == held, "nothing is lost by a stop on a read-only disk")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -1,87 +1,11 @@
 """Checks of gRPC against a real server, and what checks and imports take over from Consul."""
 
-import http.server
-import importlib.util
 import json
-import pathlib
 import ssl
-import subprocess
-import sys
-import threading
-import unittest
-import urllib.parse
 
-import test_checks
-from daemons import FAILED, PATIENCE
-
-# The package python3-grpcio serves only the Python of the system.
-GRPC_PYTHON = sys.executable if importlib.util.find_spec("grpc") else "/usr/bin/python3"
-TIMES = {"Interval": "1h", "Timeout": f"{PATIENCE}s"}
-
-
-class Web(http.server.BaseHTTPRequestHandler):
-    """/hops/N redirects N times, /STATUS?LOCATION once. Other paths are documents, or echo."""
-
-    def do_GET(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        path, _, location = self.path.partition("?")
-        status = int(path[1:]) if path[1:].isdigit() else 200
-        if path.startswith("/hops/") and path != "/hops/0":
-            status, location = 302, str(int(path[6:]) - 1)
-        text = self.server.documents.get(path, f"{self.command} {body} {self.headers['Cookie']}")
-        self.send_response(status)
-        self.send_header("Location", urllib.parse.unquote(location))
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
-
-    do_POST = do_GET
-
-    def log_message(self, *_):
-        pass
-
-
-class ProbeTest(test_checks.ChecksTest):
-    def setUp(self):
-        super().setUp()
-        self.start("--consul-bind", "127.0.0.1:0")
-
-    def certificate(self):
-        """Its file and that of its key."""
-        files = self.files / ".certificate", self.files / ".key"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj",
-                        "/CN=shop.test", "-out", files[0], "-keyout", files[1]],
-                       check=True, capture_output=True)
-        return files
-
-    def serve_web(self, context=None):
-        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Web))
-        server.documents = self.documents = {}
-        if context:
-            server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
-        self.addCleanup(server.shutdown)
-        return f"127.0.0.1:{server.server_port}"
-
-    def serve_grpc(self, has_health=True, has_tls=False):
-        program = pathlib.Path(__file__).with_name("stand_ins") / "grpc_server.py"
-        server = self.enterContext(subprocess.Popen(
-            [GRPC_PYTHON, program, "health" if has_health else "empty",
-             *(self.certificate() if has_tls else ())],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        return int(server.stdout.readline())
-
-    def of_consul(self, token=None, /, **check):
-        """The result of this check, registered as a client of Consul does."""
-        status, text = self.consul("PUT", "agent/service/register",
-                                   {"Name": "web", "Check": {**TIMES, **check}},
-                                   token or test_checks.root_token(self.daemon))
-        self.assertEqual(status, 200, text)
-        return self.result("web")
-
-    def assert_fails(self, result, words):
-        self.assertEqual(result[0], "critical", result)
-        self.assertIn(words, result[1])
+from checked import ProbeTest
+from harness.daemons import FAILED
+from harness.waiting import PATIENCE
 
 
 class Grpc(ProbeTest):
@@ -190,7 +114,3 @@ class Import(ProbeTest):
         self.assertEqual({key: get("services")["app"][key] for key in app}, app)
         self.assertEqual({key: get("checks")["c"][key] for key in check}, check)
         self.assertEqual(self.result("app")[0], "passing")
-
-
-if __name__ == "__main__":
-    unittest.main()

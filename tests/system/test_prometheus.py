@@ -10,7 +10,8 @@ import threading
 import unittest
 import urllib.request
 
-from daemons import PATIENCE, Daemon, end_with_parent, until
+from harness.daemons import Daemon, end_with_parent
+from harness.waiting import PATIENCE, eventually
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 
@@ -90,16 +91,13 @@ class Prometheus(unittest.TestCase):
             stderr=self.enterContext(log.open("w")), preexec_fn=end_with_parent)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        listening = until(lambda: re.search(r'"Listening on".* address=(\S+)\s', log.read_text()))
+        listening = eventually(
+            lambda: re.search(r'"Listening on".* address=(\S+)\s', log.read_text()))
         self.assertTrue(listening, log.read_text())
         self.address = listening[1]
-        self.assertTrue(until(lambda: self.jobs() == {("web", "up")}),
-                        f"it is not scraped: {self.ask('targets')}\n{log.read_text()}")
-        value = until(lambda: self.ask('query?query=requests_total{job="web"}')["result"])
+        eventually(lambda: self.jobs() == {("web", "up")},
+                   lambda: f"it is not scraped: {self.ask('targets')}\n{log.read_text()}")
+        value = eventually(lambda: self.ask('query?query=requests_total{job="web"}')["result"])
         self.assertEqual(value[0]["value"][1], "7")
         self.daemon.run("service", "deregister", "web")
-        self.assertTrue(until(lambda: self.jobs() == set()), "it is scraped still")
-
-
-if __name__ == "__main__":
-    unittest.main()
+        eventually(lambda: self.jobs() == set(), "it is scraped still")

@@ -8,8 +8,9 @@ import threading
 import unittest
 import urllib.parse
 
-from daemons import NO_DEATHS, NOT_FOUND, OK, PATIENCE, SLOW_DEATHS, TIMED_OUT, USAGE, Daemon, until
-from harness import KEY, wait_until
+from harness.agents import KEY
+from harness.daemons import NOT_FOUND, NO_DEATHS, OK, SLOW_DEATHS, TIMED_OUT, USAGE, Daemon
+from harness.waiting import PATIENCE, eventually
 
 
 class Application(threading.Thread):
@@ -85,8 +86,8 @@ class Members(unittest.TestCase):
             self.addCleanup(daemon.__exit__)
             self.daemons[name] = daemon.start()
             seed = ["--seed", daemon.run_file["overlays"]["demo"]]
-        wait_until(lambda: all(self.sees_all(daemon) for daemon in self.daemons.values()), 20,
-                   "all see all")
+        eventually(lambda: all(self.sees_all(daemon) for daemon in self.daemons.values()),
+                   "all see all", seconds=20)
 
     def sees_all(self, daemon):
         code, out, _ = daemon.run("members", "--json")
@@ -146,9 +147,9 @@ class Queries(Members):
         asking = threading.Thread(target=lambda: result.append(
             self.query("disk", expect=TIMED_OUT)))
         asking.start()
-        wait_until(lambda: application.calls, PATIENCE, "the query arrives")
+        eventually(lambda: application.calls, "the query arrives")
         application.detach()
-        asking.join(40)
+        asking.join(PATIENCE)
         self.assertFalse(asking.is_alive(), "the end was not waited for")
         self.assertEqual(self.names(result[0][1]["missing"]), {"web-2": "abandoned"})
 
@@ -157,7 +158,7 @@ class Queries(Members):
         second = Application(self.daemons["web-2"], "disk", lambda payload: "same")
         answers, end = self.query("disk")
         self.assertEqual(answers, {"web-2": "same"})
-        wait_until(lambda: hasattr(first, "status") and hasattr(second, "status"), PATIENCE, "both")
+        eventually(lambda: hasattr(first, "status") and hasattr(second, "status"), "both")
         self.assertEqual(sorted([first.status, second.status]), [204, 404])
 
     def test_filters_choose_who_is_asked(self):
@@ -205,10 +206,10 @@ class Queries(Members):
         for what, expected, within in (("count", 3, 0.01), ("mean:load", 1, 0.01),
                                        ("sum:load", 3, 0.03), ("max:load", 2, 0),
                                        ("min:load", 0, 0)):
-            self.assertTrue(until(lambda: abs(estimate(what) - expected) <= within), what)
-        self.assertTrue(until(lambda: "rounds of push-sum" in ask(
-            "estimate", "mean:load", "--method", "push-sum")[1]))
-        self.assertTrue(until(lambda: ask("estimate", "mean:nothing")[0] == NOT_FOUND))
+            eventually(lambda: abs(estimate(what) - expected) <= within, what)
+        eventually(lambda: "rounds of push-sum" in ask(
+            "estimate", "mean:load", "--method", "push-sum")[1])
+        eventually(lambda: ask("estimate", "mean:nothing")[0] == NOT_FOUND)
         code, _, err = ask("estimate", "count", "--method", "push-sum")
         self.assertEqual(code, 1)
         self.assertIn("use push-pull or extrema", err)
@@ -223,12 +224,8 @@ class Crash(Members):
         asking = threading.Thread(target=lambda: result.append(
             self.query("disk", expect=TIMED_OUT)))
         asking.start()
-        wait_until(lambda: application.calls, PATIENCE, "the query arrives")
+        eventually(lambda: application.calls, "the query arrives")
         self.daemons["web-2"].process.kill()
-        asking.join(40)
+        asking.join(PATIENCE)
         self.assertFalse(asking.is_alive(), "its death ends the waiting")
         self.assertEqual(self.names(result[0][1]["missing"]), {"web-2": "gone"})
-
-
-if __name__ == "__main__":
-    unittest.main()

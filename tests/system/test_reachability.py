@@ -8,11 +8,11 @@ import json
 import re
 import shutil
 import subprocess
-import sys
-import unittest
 
-from daemons import Daemon, until
-from test_multicast import KEY, Namespace, Network, why_not
+from harness.agents import KEY
+from harness.daemons import Daemon
+from harness.networks import Namespace, NetworkTest
+from harness.waiting import eventually
 
 # No link of web-5 is cut, so it gets the answers of all others.
 ADDRESSES = {f"web-{number}": f"10.94.71.{number}" for number in range(1, 6)}
@@ -46,33 +46,23 @@ def heal(host):
     nft(host, "table ip cut { }\ndelete table ip cut\n")
 
 
-class Reachability(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        reason = why_not() or why_no_filter()
-        if reason:
-            print(f"\nSKIPPED: {cls.__name__}: {reason}", flush=True)
-            raise unittest.SkipTest(reason)
-
+class Reachability(NetworkTest):
     def setUp(self):
-        network = self.add(Network)
+        super().setUp()
+        if reason := why_no_filter():
+            self.skipTest(reason)
         self.hosts = {}
         self.daemons = {}
         for name, address in ADDRESSES.items():
             self.hosts[name] = self.add(Namespace)
-            network.connect(self.hosts[name], f"{address}/24")
+            self.lan.connect(self.hosts[name], f"{address}/24")
         for name, address in ADDRESSES.items():
             daemon = Daemon("--name", name, "--overlay", "demo", "--bind", f"{address}:9471",
                             "--seed", "10.94.71.1:9471", "--key", KEY, "--multicast", "off",
                             prefix=self.hosts[name].enter)
             self.addCleanup(daemon.__exit__)
             self.daemons[name] = daemon.start()
-        self.assertTrue(until(lambda: all(len(self.members(name)) == 5 for name in ADDRESSES)))
-
-    def add(self, kind):
-        made = kind()
-        self.addCleanup(made.end)
-        return made
+        eventually(lambda: all(len(self.members(name)) == 5 for name in ADDRESSES))
 
     def ask(self, name, *arguments):
         code, out, err = self.daemons[name].run(*arguments)
@@ -101,43 +91,39 @@ class Reachability(unittest.TestCase):
 
         def has_all(text):
             return all(re.search(sentence, text) for sentence in sentences)
-        if not until(lambda: has_all(page())):
-            self.fail(f"no {sentences} in {page()}")
+        eventually(lambda: has_all(page()), lambda: f"no {sentences} in {page()}")
 
     def test_cuts_are_found_and_named_and_nobody_is_suspected(self):
-        self.assertTrue(until(lambda: self.troubles("web-1") == []))
+        eventually(lambda: self.troubles("web-1") == [])
         self.assert_shows("web-2", "all of them reach all others")
 
         drop(self.hosts["web-2"], ADDRESSES["web-3"])  # One way,
         drop(self.hosts["web-1"], ADDRESSES["web-4"])  # and both ways.
         drop(self.hosts["web-4"], ADDRESSES["web-1"])
         expected = [("both_ways", "web-1", "web-4"), ("one_way", "web-2", "web-3")]
-        self.assertTrue(until(lambda: self.troubles("web-5") == expected),
-                        self.troubles("web-5"))
+        eventually(lambda: self.troubles("web-5") == expected, lambda: self.troubles("web-5"))
         self.assert_shows("web-5", "nothing gets from web-2 to web-3; the other way works",
                           "web-(1 and web-4|4 and web-1) do not reach each other")
 
         def paths():
             return tuple(self.members(name).get(other, {}).get("path") for name, other in (
                 ("web-2", "web-3"), ("web-3", "web-2"), ("web-1", "web-4"), ("web-1", "web-2")))
-        self.assertTrue(until(lambda: paths() == ("in only", "relayed", "relayed", "both")),
-                        paths())
+        eventually(lambda: paths() == ("in only", "relayed", "relayed", "both"), paths)
         for name in ADDRESSES:
-            self.assertTrue(until(lambda: len(self.members(name)) == 5), name)
+            eventually(lambda: len(self.members(name)) == 5, name)
 
         for host in self.hosts.values():
             heal(host)
-        self.assertTrue(until(lambda: self.troubles("web-1") == []), self.troubles("web-1"))
-        self.assertTrue(until(lambda: paths() == ("both",) * 4), paths())
+        eventually(lambda: self.troubles("web-1") == [], lambda: self.troubles("web-1"))
+        eventually(lambda: paths() == ("both",) * 4, paths)
 
     def test_round_trips_are_measured_and_known_between_others(self):
         def rtt(*names):
             code, out, _ = self.daemons["web-1"].run("rtt", *names, "--json")
             return json.loads(out) if code == 0 else {}
         # One slow round trip does not matter: later ones replace it.
-        self.assertTrue(until(lambda: 0 <= rtt("web-2").get("measured_us", -1) < 200_000),
-                        rtt("web-2"))
-        self.assertTrue(until(lambda: "estimated_us" in rtt("web-3", "web-4")))
+        eventually(lambda: 0 <= rtt("web-2").get("measured_us", -1) < 200_000, lambda: rtt("web-2"))
+        eventually(lambda: "estimated_us" in rtt("web-3", "web-4"))
         answer = rtt("web-3", "web-4")
         self.assertEqual((answer["from"]["name"], answer["to"]["name"]), ("web-3", "web-4"))
         self.assertIn("web-3 - web-4: ", self.ask("web-1", "rtt", "web-3", "web-4"))
@@ -145,7 +131,3 @@ class Reachability(unittest.TestCase):
         self.assertEqual(listed[0]["name"], "web-1")
         known = [member["rtt_us"] for member in listed if "rtt_us" in member]
         self.assertEqual(known, sorted(known))
-
-
-if __name__ == "__main__":
-    sys.exit(unittest.main(verbosity=2))

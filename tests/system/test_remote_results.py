@@ -1,8 +1,7 @@
 """The results of checks, as another host gets them."""
 
-import unittest
-
-from discovery import Case
+from harness.discovery import Case
+from harness.waiting import becomes
 
 
 class RemoteResults(Case):
@@ -13,13 +12,9 @@ class RemoteResults(Case):
                   for number in range(32)]
         two.ask_overlay("PUT", "/services/web", {"checks": checks})
         results = ("service", "results", "web", "--host", "two", "--json")
-        self.becomes(lambda: one.run(*results)[::2], (0, ""))
+        becomes(lambda: one.run(*results)[::2], (0, ""))
         for status in ("passing", "warning") * 3:
             for each in checks:
                 two.ask_overlay("POST", "/services/web/report",
                                 {"check": each["name"], "status": status, "output": '"' * 1024})
-        self.becomes(lambda: "history of the checks is cut" in one.run(*results)[2], True)
-
-
-if __name__ == "__main__":
-    unittest.main()
+        becomes(lambda: "history of the checks is cut" in one.run(*results)[2], True)

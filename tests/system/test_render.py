@@ -12,9 +12,10 @@ import unittest
 
 import yaml
 
-from daemons import BINARY, FAILED, UNREACHABLE, USAGE
-from harness import SEED
-from renderers import PATIENCE, QUICK, RenderTest
+from harness.claims import SEED
+from harness.daemons import BINARY, FAILED, UNREACHABLE, USAGE
+from harness.waiting import PATIENCE
+from renderers import QUICK, RenderTest
 
 
 def of_key(key, name="out", text="{{value}}", form="text"):
@@ -325,7 +326,3 @@ class Templates(RenderTest):
             answer = self.one.ask_overlay("PUT", "/conditions",
                                           {"reporter": "r", "conditions": conditions})
             self.assertEqual(answer.status // 100, 2 if is_taken else 4, answer.text)
-
-
-if __name__ == "__main__":
-    unittest.main()

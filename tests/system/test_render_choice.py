@@ -1,7 +1,5 @@
 """Templates with the instances that their host chooses."""
 
-import unittest
-
 from renderers import QUICK, RenderTest
 
 POLICY = "tag:primary,tag:standby"
@@ -83,7 +81,3 @@ class Choices(RenderTest):
             self.ask("PUT", f"/services/{name}", {"port": 2})
         for name in names:
             render.wait(lambda: f"no present instance of {name}" in self.ask("GET", "/status").text)
-
-
-if __name__ == "__main__":
-    unittest.main()

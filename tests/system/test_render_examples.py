@@ -9,16 +9,20 @@ import socket
 import subprocess
 import sys
 import threading
-import unittest
 
-from daemons import end_with_parent
-from harness import free_port
-from pages import CHECKOUT
+import pytest
+
+from harness.daemons import CHECKOUT, end_with_parent, free_port
+from harness.waiting import PATIENCE
 from renderers import QUICK, RenderTest
 
+
 EXAMPLES = CHECKOUT / "examples"
-sys.path.append(str(EXAMPLES / "haproxy"))
+sys.path.insert(0, str(EXAMPLES / "haproxy"))
 from demo import copy_example
+
+pytestmark = pytest.mark.scenario
+
 
 GUIDE = (CHECKOUT / "docs/guide/load-balancers.md").read_text()
 ODD = "a \"b\" 'c' \\ #;{}\\"
@@ -73,7 +77,7 @@ class Examples(RenderTest):
                  {"name": "web", "port": self.ports[name], "tags": ["metrics"], "weight": weight})
 
     def get(self, path="/"):
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=10)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE)
         try:
             connection.request("GET", path)
             return connection.getresponse().read().decode()
@@ -255,7 +259,3 @@ class Examples(RenderTest):
         self.backend("second")
         query = '/api/v1/query?query=%s{job="web",host="one",tags=",metrics,"}'
         render.wait(lambda: all('"7"' in self.get(query % name) for name in ("first", "second")))
-
-
-if __name__ == "__main__":
-    unittest.main()

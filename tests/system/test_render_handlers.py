@@ -3,9 +3,8 @@
 import http.server
 import json
 import threading
-import unittest
 
-from daemons import BINARY, SLOW_DEATHS
+from harness.daemons import BINARY, SLOW_DEATHS
 from renderers import QUICK, RenderTest
 
 HANDLER = '[handler.h]\ncommand = ["sh", "-c", "env > env; cat >> inputs"]\n'
@@ -146,7 +145,3 @@ class Handlers(RenderTest):
         self.assertEqual(render.read("seen").count("user go: 1\n"), 1)
         render.wait(lambda: "one db db" in self.two.run("query", "who", "--payload", "p")[1])
         self.assertIn("query who: p\n", render.read("seen"))
-
-
-if __name__ == "__main__":
-    unittest.main()

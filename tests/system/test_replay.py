@@ -7,9 +7,11 @@ receiver, to the other members, and from addresses that nobody knows.
 
 import time
 
-from daemons import PATIENCE, SLOW_DEATHS
-from harness import KEY, SOAK, Stranger, UdpTap, Follower, agents, all_see, check, main, tell
-from harness import wait_until
+from datagrams import Stranger, UdpTap
+from harness.agents import KEY, Follower, agents, all_see
+from harness.claims import SOAK, check, tell
+from harness.daemons import SLOW_DEATHS
+from harness.waiting import eventually
 
 PAUSE_SECONDS = 60 if SOAK else 5
 NAMES = ["d1", "d2", "d3"]
@@ -44,10 +46,10 @@ def live(daemons):
         daemon.ask_overlay("PUT", "/record/colour", {"value": f"of {name}"})
         daemon.ask_overlay("PUT", "/record/gone", {"value": "soon"})
         daemon.ask_overlay("DELETE", "/record/gone")
-    wait_until(lambda: all(len(members) == 3 and all(
+    eventually(lambda: all(len(members) == 3 and all(
         ("colour", f"of {member[0]}") in [(key, value) for key, value, _ in member[4]]
         for member in members.values()) for members in state_of(daemons).values()),
-        20, "records have arrived everywhere")
+               "records have arrived everywhere", seconds=20)
 
 
 def agreed_state(daemons):
@@ -56,7 +58,7 @@ def agreed_state(daemons):
         state = state_of(daemons)
         return all(members == state["d1"] for members in state.values()) and state
 
-    return wait_until(look, PATIENCE, "all have the same members and records")[0]
+    return eventually(look, "all have the same members and records")
 
 
 def is_crash(item):
@@ -73,8 +75,8 @@ def catch_up(daemons, followers):
     markers = {f"{name} {time.monotonic_ns()}": daemon for name, daemon in daemons.items()}
     for marker, daemon in markers.items():
         daemon.publish("marker", marker)
-    wait_until(lambda: all(set(markers) <= set(f.payloads()) and len(delivered(f)) >= EVENTS
-                           for f in followers.values()), PATIENCE, "all events arrive everywhere")
+    eventually(lambda: all(set(markers) <= set(f.payloads()) and len(delivered(f)) >= EVENTS
+                           for f in followers.values()), "all events arrive everywhere")
 
 
 def replay(captured, pick_targets, send):
@@ -97,7 +99,8 @@ def test_replayed_datagrams_change_nothing():
             followers = {n: Follower(d, "from=oldest") for n, d in daemons.items()}
             all_see(daemons)
             daemons["d3"].kill()
-            wait_until(lambda: daemons["d1"].status_of("d3") == "dead", 20, "d3 is seen dead")
+            eventually(lambda: daemons["d1"].status_of("d3") == "dead", "d3 is seen dead",
+                       seconds=20)
             followers["d3"].close()
             daemons["d3"].start()
             all_see(daemons)
@@ -105,7 +108,7 @@ def test_replayed_datagrams_change_nothing():
             tap.copies = 2
             live(daemons)
             catch_up(daemons, followers)
-            wait_until(lambda: len(tap.captured) > 300, PATIENCE, "a run is captured")
+            eventually(lambda: len(tap.captured) > 300, "a run is captured")
             tap.copies = 1
             for name, follower in followers.items():
                 ids = [item.get("id") for item in delivered(follower)]
@@ -178,7 +181,7 @@ def replay_in_all_ways(tap, daemons, followers, captured, strangers):
         crashes = [sum(map(is_crash, followers[name].items)) for name in ("d1", "d3")]
         check(crashes == [int(way == "kill")] * 2, "only the crash gives one notice", crashes)
     daemons["d1"].publish("afterwards", "still here")
-    wait_until(lambda: all("still here" in f.payloads() for f in followers.values()), PATIENCE,
+    eventually(lambda: all("still here" in f.payloads() for f in followers.values()),
                "an event published after all this arrives everywhere")
     check(True, "the overlay works as before")
 
@@ -187,7 +190,7 @@ def restart(daemons, followers, way, status):
     """d2 goes and comes back; returns the state of all before the next replay."""
     followers["d2"].close()
     getattr(daemons["d2"], way)()
-    wait_until(lambda: daemons["d1"].status_of("d2") == status, 20, f"d2 is seen {status}")
+    eventually(lambda: daemons["d1"].status_of("d2") == status, f"d2 is seen {status}", seconds=20)
     daemons["d2"].start()
     all_see(daemons)
     followers["d2"] = Follower(daemons["d2"], "from=oldest")
@@ -199,7 +202,3 @@ def check_quietly(stranger, claim):
     if stranger.received > stranger.sent:
         check(False, f"{claim}: no stranger gets more bytes than it sent", stranger.sent,
               stranger.received)
-
-
-if __name__ == "__main__":
-    main(globals())

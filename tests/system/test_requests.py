@@ -4,7 +4,7 @@ gives no 5xx but the documented ones, and no answer outside its schema.
 The ordinary run always makes the same choices, unless GRAPEVINE_SEED names others. For an hour with
 a new seed, or as many seconds as GRAPEVINE_SOAK_SECONDS says:
 
-    GRAPEVINE_SOAK=1 GRAPEVINE_BINARY=build/asan/grapevine python3 tests/system/test_requests.py
+    GRAPEVINE_SOAK=1 GRAPEVINE_BINARY=build/asan/grapevine pytest-3 tests/system/test_requests.py
 
 A seed fixes the requests and their order, but not the ids that they take from answers, nor which
 requests overlap. So each fault is printed with the bytes of its request.
@@ -24,26 +24,28 @@ import os
 import random
 import socket
 import subprocess
-import sys
 import threading
 import time
 
-if os.environ.get("GRAPEVINE_SOAK") != "1":
-    os.environ.setdefault("GRAPEVINE_SEED", "1")
+import pytest
 
 from answer_judge import Judge, Wrong, require
-from daemons import PATIENCE, run
-from harness import KEY, SEED, SOAK, Failed, agents, check, free_port, main, tell, wait_until
+from harness import claims
+from harness.agents import KEY, agents
+from harness.claims import SOAK, check, tell
+from harness.daemons import free_port, run
+from harness.waiting import PATIENCE, Failed, eventually
 from request_maker import CONSUL_ROUTES, DISTURBING, Maker, Request
 
+pytestmark = [pytest.mark.scenario, pytest.mark.isolated("mount -n -t tmpfs none /run")]
+
+SEED = claims.SEED if SOAK or "GRAPEVINE_SEED" in os.environ else 1
 SECONDS = int(os.environ.get("GRAPEVINE_SOAK_SECONDS", "3600")) if SOAK else 0
 ROUNDS_LEAST = 20  # A round has one request for each route.
 ROUNDS_PER_OVERLAY = 100  # Then it is made again, because mutated names fill it to its limits.
 OVERLAPPING_MAX = 32
 WAIT_SECONDS = 10 if SOAK else 1  # For an answer that may rightly take minutes.
 STREAM_SECONDS = 0.3
-IN_NAMESPACE = "GRAPEVINE_TEST_NAMESPACE"
-SKIPPED = 77
 
 
 class Subject:
@@ -337,7 +339,7 @@ def test_generated_requests_get_documented_answers():
             subject.repair(is_renewed=subject.ask("GET", "/v1/ready") == {})
             return subject.ask("GET", "/v1/ready")
 
-        wait_until(is_ready, PATIENCE, "the daemon is ready afterwards")
+        eventually(is_ready, "the daemon is ready afterwards")
 
 
 def test_the_judge_finds_wrong_answers():
@@ -370,21 +372,3 @@ def test_the_judge_finds_wrong_answers():
         del subject.judge.schemas["Info"]["properties"]["version"]
         played.exchange(1, info)
         check(played.faults, "it reports that answer when the document lacks one of its fields")
-
-
-def enter_namespace():
-    if IN_NAMESPACE not in os.environ:
-        unshare = ["unshare", "--net", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
-        if subprocess.run([*unshare, "true"], check=False).returncode != 0:
-            print("SKIPPED: it takes root, or user namespaces, to make a network")
-            sys.exit(SKIPPED)
-        os.environ["PATH"] += ":/usr/sbin"
-        os.environ[IN_NAMESPACE] = "1"
-        os.execvp("unshare", [*unshare, "sh", "-ec",
-                              'ip link set lo up; mount -n -t tmpfs none /run; exec "$@"', "sh",
-                              sys.executable, "-B", *sys.argv])
-
-
-if __name__ == "__main__":
-    enter_namespace()
-    main(globals())

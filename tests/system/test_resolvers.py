@@ -6,15 +6,17 @@ import subprocess
 import tempfile
 import threading
 import time
-import unittest
 
-from daemons import end_with_parent, run, taken_port
-from discovery import PATIENCE, Case, dig
-from harness import KEY
-from test_clients import enter_namespace
+import pytest
+
+from harness.agents import KEY
+from harness.daemons import end_with_parent, run, taken_port
+from harness.discovery import ADD_ADDRESSES, DNSMASQ, UNBOUND, UPSTREAM, Case, ask, dig, short
+from harness.waiting import PATIENCE, becomes
+
+pytestmark = pytest.mark.isolated(ADD_ADDRESSES)
 
 DOMAINS = ("grapevine.internal", "gv.home.arpa")
-UPSTREAM, UNBOUND, DNSMASQ = "127.0.0.1", "127.0.0.2", "127.0.0.3"
 RESOLVERS = (UNBOUND, DNSMASQ)
 # Unbound gives a server up when its timeout has grown to 120 s. This shortens the way there.
 UNBOUND_OWN = f"""server:
@@ -32,15 +34,6 @@ forward-zone:
 """
 
 
-def ask(resolver, *question):
-    return subprocess.run(["dig", "-r", f"@{resolver}", "+tries=1", "+time=1", *question],
-                          text=True, capture_output=True, check=False).stdout
-
-
-def short(resolver, *question):
-    return ask(resolver, "+short", *question).strip()
-
-
 class Resolvers(Case):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory("-gv-system")))
@@ -52,8 +45,8 @@ class Resolvers(Case):
                                check=True)
                 self.addCleanup(subprocess.run, ["umount", f"/etc/{name}"], check=True)
         self.one = self.start("one.example", "--dns-bind", "--dns-second-domain", DOMAINS[1])
-        self.ok(self.one, "service", "register", "web", "--port", 80, "--address", "192.0.2.7")
-        self.ok(self.one, "service", "wait", "web")
+        self.one.ok("service", "register", "web", "--port", 80, "--address", "192.0.2.7")
+        self.one.ok("service", "wait", "web")
         self.launch("unbound", "-d", "-c",
                     self.write("unbound.conf", UNBOUND_OWN + self.lines("unbound")))
         self.dnsmasq(DNSMASQ, f"--server={UPSTREAM}", "--stop-dns-rebind",
@@ -79,25 +72,25 @@ class Resolvers(Case):
     def all_resolve(self):
         for resolver in RESOLVERS:
             for domain in DOMAINS:
-                self.becomes(lambda: short(resolver, f"web.service.{domain}"), "192.0.2.7")
+                becomes(lambda: short(resolver, f"web.service.{domain}"), "192.0.2.7")
 
     def test_a_service_with_a_host_name_has_its_address_and_its_port(self):
-        self.ok(self.one, "service", "register", "db", "--port", 5432,
+        self.one.ok("service", "register", "db", "--port", 5432,
                 "--address", "db.example.org")
-        self.ok(self.one, "service", "wait", "db")
+        self.one.ok("service", "wait", "db")
         name = f"db.service.{DOMAINS[0]}"
         for resolver in RESOLVERS:
-            self.becomes(lambda: short(resolver, name), "203.0.113.7")
-            self.becomes(lambda: short(resolver, name, "SRV"), "1 1 5432 db.example.org.")
+            becomes(lambda: short(resolver, name), "203.0.113.7")
+            becomes(lambda: short(resolver, name, "SRV"), "1 1 5432 db.example.org.")
 
     def test_the_zone_and_the_names_above_a_member_exist(self):
         for resolver in RESOLVERS:
             for domain in DOMAINS:
-                self.becomes(lambda: short(resolver, domain, "NS"), f"ns.{domain}.")
-                self.becomes(lambda: short(resolver, f"ns.{domain}"), "127.0.0.1")
-                self.becomes(lambda: "NOERROR" in ask(resolver, f"example.node.{domain}"), True)
-                self.becomes(lambda: short(resolver, f"one.example.node.{domain}", "+dnssec"),
-                             "127.0.0.1")
+                becomes(lambda: short(resolver, domain, "NS"), f"ns.{domain}.")
+                becomes(lambda: short(resolver, f"ns.{domain}"), "127.0.0.1")
+                becomes(lambda: "NOERROR" in ask(resolver, f"example.node.{domain}"), True)
+                becomes(lambda: short(resolver, f"one.example.node.{domain}", "+dnssec"),
+                        "127.0.0.1")
 
     def test_names_resolve_again_after_a_stop_of_the_daemon(self):
         """Without infra-host-ttl, unbound would not ask again for 15 minutes."""
@@ -120,8 +113,8 @@ class Resolvers(Case):
         finally:
             enough.set()
             asking.join()
-        self.one.start(PATIENCE)
-        self.becomes(lambda: dig(self.one, "+short", f"web.service.{DOMAINS[0]}"), "192.0.2.7\n")
+        self.one.start()
+        becomes(lambda: dig(self.one, "+short", f"web.service.{DOMAINS[0]}"), "192.0.2.7\n")
         self.all_resolve()
 
 
@@ -135,8 +128,3 @@ class Start(Case):
         self.assertEqual(answer, "192.0.2.1\n")
         counted = [one.metrics()[f"grapevine_dns_{name}_total"] for name in ("questions", "failed")]
         self.assertEqual(counted, [1, 0])
-
-
-if __name__ == "__main__":
-    enter_namespace()
-    unittest.main()

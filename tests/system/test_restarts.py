@@ -8,8 +8,14 @@ import signal
 import subprocess
 import tempfile
 
-from daemons import BINARY, NO_DEATHS, NOT_FOUND, PATIENCE, end_with_parent, environment
-from harness import KEY, Agent, Follower, agents, all_see, check, end, main, skip, wait_until
+import pytest
+
+from harness.agents import KEY, Agent, Follower, agents, all_see, end
+from harness.claims import check, skip
+from harness.daemons import BINARY, NOT_FOUND, NO_DEATHS, end_with_parent, environment
+from harness.waiting import PATIENCE, eventually
+
+pytestmark = pytest.mark.scenario
 
 MEMBER = ("--overlay", "demo", "--key", KEY, "--bind", "127.0.0.1:0", *NO_DEATHS)
 DEMO = f'[overlay.demo]\nbind = "127.0.0.1:0"\nkeys = ["{KEY}"]\n'
@@ -19,18 +25,12 @@ def address_of(agent):
     return agent.run_file["overlays"]["demo"]
 
 
-def ok(agent, *arguments):
-    code, out, err = agent.run(*arguments)
-    assert code == 0, (arguments, code, err)
-    return out
-
-
 def conditions(agent):
     return {each["name"]: each for each in agent.ask("GET", "/v1/info").json["conditions"]}
 
 
 def await_condition(agent, name, words):
-    wait_until(lambda: words in conditions(agent).get(name, {}).get("text", ""), PATIENCE,
+    eventually(lambda: words in conditions(agent).get(name, {}).get("text", ""),
                f"{name} says '{words}'")
 
 
@@ -74,7 +74,7 @@ class Subscriber(contextlib.AbstractContextManager):
         def payloads():
             return [item.get("payload", item["type"]) for item in self.items()
                     if item["type"] != "missed"]
-        wait_until(lambda: payload in payloads(), PATIENCE, f"{payload[:20]} is printed")
+        eventually(lambda: payload in payloads(), f"{payload[:20]} is printed")
         return payloads()
 
     def __exit__(self, *_):
@@ -105,7 +105,7 @@ def test_subscribe_prints_each_event_once_over_restarts():
             two.stop(number)
             publish(f"during {number.name}")
             two.start()
-            wait_until(lambda: two.sees("one"), PATIENCE, "it is back")
+            eventually(lambda: two.sees("one"), "it is back")
             publish(f"after {number.name}")
             printed = subscriber.until(published[-1])
             check(printed == published, f"each event once, over {number.name}", printed)
@@ -119,9 +119,9 @@ def test_both_forms_of_cursors_continue():
     with pair() as (one, two):
         one.publish("t", "first")
         one.publish("other", "not asked for")
-        wait_until(lambda: len(logged(two)) == 2, PATIENCE, "the events arrive")
+        eventually(lambda: len(logged(two)) == 2, "the events arrive")
         two.publish("t", "second")
-        wait_until(lambda: len(logged(one)) == len(logged(two)) == 3, PATIENCE, "both have all")
+        eventually(lambda: len(logged(one)) == len(logged(two)) == 3, "both have all")
         one.publish("t", "third")
         with Subscriber(two, "t", "--from", "oldest") as subscriber:
             subscriber.until("third")
@@ -129,13 +129,13 @@ def test_both_forms_of_cursors_continue():
         with Subscriber(two, "t", "--cursor", whole) as later:
             check(later.until("third") == ["third"], "another topic is no gap", later.items())
         with contextlib.closing(Follower(two, cursor=whole)) as follower:
-            wait_until(follower.payloads, PATIENCE, "the stream has an event")
+            eventually(follower.payloads, "the stream has an event")
             check(follower.payloads() == ["third"], "a plain stream takes a printed cursor")
         with Subscriber(two, "t", "--cursor", logged(two)[2]["cursor"]) as later:
             later.until("third")
             two.stop()
             two.start()
-            wait_until(lambda: len(logged(two)) >= 3, PATIENCE, "it fetches the events again")
+            eventually(lambda: len(logged(two)) >= 3, "it fetches the events again")
             one.publish("t", "fourth")
             printed = later.until("fourth")
             check(printed == ["third", "fourth"],
@@ -158,8 +158,8 @@ def test_a_quiet_log_expires():
         one = started["one"]
         with contextlib.closing(Follower(one, "members=1")) as follower:
             one.publish("t", "the only one")
-            wait_until(follower.payloads, PATIENCE, "the event is in the log")
-        wait_until(lambda: not logged(one), PATIENCE, "the event leaves the log")
+            eventually(follower.payloads, "the event is in the log")
+        eventually(lambda: not logged(one), "the event leaves the log")
         check(True, "an event expires although no other follows")
 
 
@@ -177,7 +177,7 @@ def test_a_file_without_settings_changes_nothing():
                   and agent.view()["state"] == "running", f"{text!r} is a problem", code, err)
             check(text is None or "[overlay]" in err, "the cure says how to leave", err)
         config.write_text(DEMO)
-        ok(agent, "reload")
+        agent.ok("reload")
         check("reload_failed" not in conditions(agent), "the restored file ends the condition")
 
         with (contextlib.closing(Follower(agent)) as follower,
@@ -185,7 +185,7 @@ def test_a_file_without_settings_changes_nothing():
             agent.publish("t", "it follows")
             subscriber.until("it follows")
             config.write_text("[overlay]\n")
-            ok(agent, "reload")
+            agent.ok("reload")
             check(agent.ask("GET", "/v1/overlays").json["overlays"] == [], "[overlay] leaves all")
             # A stream that waited for its heartbeat would now get the reason shutting_down.
             agent.stop()
@@ -210,7 +210,7 @@ def test_a_default_file_that_vanishes_changes_nothing():
                 [*user, BINARY, "agent", "--state", agent.state, "--http-bind", "127.0.0.1:0"],
                 stderr=log, env=environment(XDG_CONFIG_HOME=str(config.parent)),
                 preexec_fn=end_with_parent)
-        wait_until((agent.state / "run.json").exists, PATIENCE, "it starts")
+        eventually((agent.state / "run.json").exists, "it starts")
         agent.run_file = json.loads((agent.state / "run.json").read_text())
         usual.unlink()
         agent.process.send_signal(signal.SIGHUP)
@@ -238,23 +238,23 @@ def test_rejoin_brings_the_host_and_its_services_back():
         for back in (["rejoin", "--overlay", "demo"], ["join", address_of(one), "--wait", "60"]):
             published += [f"before {back[0]}", f"during {back[0]}"]
             one.publish("t", published[-2])
-            wait_until(lambda: is_listed(one) and published[-2] in follower.payloads(), PATIENCE,
+            eventually(lambda: is_listed(one) and published[-2] in follower.payloads(),
                        "service and event have arrived")
             cure = "grapevine rejoin --overlay demo"
             check(cure in two.run("leave")[2] and cure in two.run("members")[2],
                   "leave and the errors after it name the command")
-            wait_until(lambda: one.status_of("two") == "left" and not is_listed(one), PATIENCE,
+            eventually(lambda: one.status_of("two") == "left" and not is_listed(one),
                        "host and service are gone")
             one.publish("t", published[-1])
-            ok(two, *back)
-            wait_until(lambda: one.sees("two") and is_listed(one) and is_listed(two), PATIENCE,
+            two.ok(*back)
+            eventually(lambda: one.sees("two") and is_listed(one) and is_listed(two),
                        "host and service are back")
             check(two.view()["id"] == identity, f"{back[0]} returns as the same member")
-            wait_until(lambda: published[-1] in follower.payloads(), PATIENCE, "it catches up")
+            eventually(lambda: published[-1] in follower.payloads(), "it catches up")
             check(follower.payloads() == published, "a stream has each event once",
                   follower.payloads())
         incarnation = two.members()["two"]["incarnation"]
-        ok(two, "rejoin")
+        two.ok("rejoin")
         check(two.members()["two"]["incarnation"] == incarnation, "a second rejoin does nothing")
 
 
@@ -262,11 +262,11 @@ def test_a_reload_does_not_undo_leave():
     text = '[overlay.demo]\nbind = "127.0.0.1:0"\n'
     with configured(text) as (agent, config):
         agent.start()
-        ok(agent, "leave")
+        agent.ok("leave")
         config.write_text(text + 'profile = "wan"\n')
-        ok(agent, "reload")
+        agent.ok("reload")
         check("grapevine rejoin" in agent.run("members")[2], "the host stays out")
-        ok(agent, "rejoin")
+        agent.ok("rejoin")
         check(agent.view()["profile"] == "wan", "it returns with the new settings")
 
 
@@ -281,25 +281,24 @@ def test_seeds_come_from_a_command():
         agent.start()
         await_condition(agent, failing, "seeds.txt: No such file")
         seeds.write_text(f"# of the overlay\n{seed}\n")
-        wait_until(lambda: agent.sees("one") and failing not in conditions(agent), PATIENCE,
-                   "it joins")
+        eventually(lambda: agent.sees("one") and failing not in conditions(agent), "it joins")
         check(True, "a failure is a condition with its text, and the command runs again")
 
         for text, words in (("", "no seed"), ("<html>", "'<html>"), ("#" * 262_145, "more than")):
             seeds.write_text(text)
-            ok(agent, "reload")
+            agent.ok("reload")
             await_condition(agent, failing, words)
             check(agent.view()["seeds"] == [seed], f"{words}: the last list stays")
-        ok(agent, "leave")
-        ok(agent, "rejoin")
-        wait_until(lambda: agent.view()["seeds"] == [seed], PATIENCE, "the list outlasts a leave")
+        agent.ok("leave")
+        agent.ok("rejoin")
+        eventually(lambda: agent.view()["seeds"] == [seed], "the list outlasts a leave")
 
         seeds.write_text(address_of(agent))
-        ok(agent, "reload")
-        wait_until(lambda: agent.view()["seeds"] == [address_of(agent)], PATIENCE, "a new list")
+        agent.ok("reload")
+        eventually(lambda: agent.view()["seeds"] == [address_of(agent)], "a new list")
         config.write_text(DEMO)
-        ok(agent, "reload")
-        wait_until(lambda: agent.view()["seeds"] == [], PATIENCE, "the seeds go with the command")
+        agent.ok("reload")
+        eventually(lambda: agent.view()["seeds"] == [], "the seeds go with the command")
         check(True, "a new list replaces the last one")
 
         answer = agent.ask("POST", "/v1/overlays", {"name": "x", "seeds_command": ["true"]})
@@ -313,10 +312,10 @@ def test_a_host_that_is_alone_runs_the_command_again():
         seeds = config.parent / "seeds.txt"
         seeds.write_text(address_of(started["stranger"]))
         agent.start()
-        wait_until(lambda: agent.view()["seeds"], PATIENCE, "it has the first list")
+        eventually(lambda: agent.view()["seeds"], "it has the first list")
         (config.parent / "next.txt").write_text(address_of(started["one"]))
         (config.parent / "next.txt").replace(seeds)
-        wait_until(lambda: agent.sees("one"), PATIENCE, "it joins")
+        eventually(lambda: agent.sees("one"), "it joins")
         check(True, "it finds the overlay by a later list, without a reload")
 
 
@@ -324,7 +323,7 @@ def test_a_command_ends_with_its_daemon():
     command = 'seeds_command = ["sh", "-c", "sleep 600 & echo $! > next; mv next pid; wait"]\n'
     with configured(DEMO + command) as (agent, config):
         agent.start()
-        wait_until((config.parent / "pid").exists, PATIENCE, "the command runs")
+        eventually((config.parent / "pid").exists, "the command runs")
         program = pathlib.Path("/proc", (config.parent / "pid").read_text().strip(), "cmdline")
         check(agent.view()["state"] == "running", "a command that hangs delays nothing")
         agent.kill()
@@ -335,9 +334,5 @@ def test_a_command_ends_with_its_daemon():
             except OSError:
                 return True
 
-        wait_until(has_ended, PATIENCE, "its child is killed")
+        eventually(has_ended, "its child is killed")
         check(True, "nothing of it outlives the daemon")
-
-
-if __name__ == "__main__":
-    main(globals())

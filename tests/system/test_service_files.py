@@ -15,8 +15,9 @@ import tempfile
 import time
 import unittest
 
-from daemons import BINARY, FAILED, NO_DEATHS, OK, PATIENCE, Daemon, run, taken_port, until
-from harness import KEY, Agent
+from harness.agents import KEY, Agent
+from harness.daemons import BINARY, FAILED, NO_DEATHS, OK, Daemon, run, taken_port
+from harness.waiting import PATIENCE, eventually
 from renderers import QUICK, RenderTest
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
@@ -139,7 +140,7 @@ class ServiceFiles(HostTest):
             self.assertIn(cause, conditions[name])
             self.assertIn(str(self.files / name), conditions[name])
             self.assertIn(str(self.files / name), err)
-            self.assertTrue(until(lambda path=self.files / name: str(path) in self.agent.log()))
+            eventually(lambda path=self.files / name: str(path) in self.agent.log())
         for name in causes:
             (self.files / name).unlink()
         self.reload(OK)
@@ -151,8 +152,7 @@ class ServiceFiles(HostTest):
             "check": {"name": "disk", "args": ["sh", "-c", "echo full; exit 2"],
                       "interval": "1h"}}))
         self.start()
-        self.assertTrue(until(lambda: "check of the host is critical: full"
-                              in self.agent.run("status")[1]))
+        eventually(lambda: "check of the host is critical: full" in self.agent.run("status")[1])
         self.write("consul.json", json.dumps({"service": {"name": "db", "port": 3}}))
         self.reload(OK)
         self.assertEqual(self.ports(), {"db": 3})
@@ -214,7 +214,7 @@ class ServiceFiles(HostTest):
         self.assertEqual(set(self.conditions("service_file_failing")), {"web.toml"})
         self.create("later")
         self.assertEqual(self.ports("later"), {"web": 1})
-        self.assertTrue(until(lambda: not self.conditions("service_file_failing")))
+        eventually(lambda: not self.conditions("service_file_failing"))
         self.assertEqual(self.check()[::2], (OK, ""))
         self.agent.stop()
         self.assertEqual(self.check()[::2], (OK, ""))
@@ -258,7 +258,8 @@ class Reloads(HostTest):
         self.start()
         self.configure(OVERLAY + "bnid = 1\n")
         self.agent.process.send_signal(signal.SIGHUP)
-        self.assertIn("did you mean bind?", until(lambda: self.conditions("reload_failed"))[None])
+        self.assertIn("did you mean bind?",
+                      eventually(lambda: self.conditions("reload_failed"))[None])
         self.assertIn("did you mean bind?", self.reload(FAILED))
         self.configure("workers = 2\n" + OVERLAY)
         for _ in range(2):
@@ -301,7 +302,7 @@ class Loopback(HostTest):
             seed = json.loads(self.agent.run("overlay", "show", "demo", "--json")[1])["bind"]
             self.enterContext(Daemon("--name", name, "--overlay", "demo", "--key", KEY, "--seed",
                                      seed, *NO_DEATHS, *more, prefix=self.agent.prefix))
-            self.assertTrue(until(lambda: name in self.agent.run("members")[1]))
+            eventually(lambda: name in self.agent.run("members")[1])
             self.assertEqual(self.agent.run("service", "wait", "near")[0], OK)
             self.reload(OK)  # It looks for conditions at once.
             return {each["subject"] for each in
@@ -351,7 +352,7 @@ class Watchdog(HostTest):
             return count
 
         for _ in range(3):
-            self.assertTrue(until(signs))
+            eventually(signs)
         pid = self.agent.process.pid
         with self.frozen({int(each) for each in os.listdir(f"/proc/{pid}/task")} - {pid}):
             signs()
@@ -360,7 +361,7 @@ class Watchdog(HostTest):
                 count += signs()
             self.assertLessEqual(count, 1, "one may have been under way")
         for _ in range(3):
-            self.assertTrue(until(signs))
+            eventually(signs)
 
 
 class FirstProcess(HostTest):
@@ -374,8 +375,8 @@ class FirstProcess(HostTest):
         self.agent.start()
         self.addCleanup(self.agent.stop, signal.SIGKILL)
         [daemon] = children(self.agent.process.pid)
-        self.assertTrue(until(lambda: runs.exists() and len(runs.read_text()) >= 3))
-        self.assertTrue(until(lambda: not children(daemon)), children(daemon))
+        eventually(lambda: runs.exists() and len(runs.read_text()) >= 3)
+        eventually(lambda: not children(daemon), lambda: children(daemon))
 
 
 def template(name, text):
@@ -472,7 +473,3 @@ class RenderFiles(RenderTest):
         render.expect_in("log", "orphaned")
         [first] = children(box.pid)
         render.wait(lambda: len(children(first)) == 2)  # The program and its guard.
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -13,7 +13,8 @@ import time
 import unittest
 import urllib.request
 
-from daemons import BINARY, SLOW_DEATHS, TIMED_OUT, Daemon, end_with_parent, environment, until
+from harness.daemons import BINARY, SLOW_DEATHS, TIMED_OUT, Daemon, end_with_parent, environment
+from harness.waiting import PATIENCE, eventually
 
 # An application that never ends by itself.
 SLEEPER = [sys.executable, "-c", "import signal; signal.pause()"]
@@ -67,8 +68,8 @@ class Hosts(unittest.TestCase):
         for daemon in (self.one, self.two, self.three):
             if daemon.process.poll() is not None:
                 continue
-            self.assertTrue(until(lambda: self.available(daemon, name) == wanted),
-                            f"{self.available(daemon, name)} instead of {wanted}")
+            eventually(lambda: self.available(daemon, name) == wanted,
+                       lambda: f"{self.available(daemon, name)} instead of {wanted}")
 
     def serve(self, status=200):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Application)
@@ -96,7 +97,7 @@ class Services(Hosts):
         program.terminate()
         program.wait()
         self.two.start()
-        self.assertTrue(until(lambda: "has ended" in self.two.run("service", "results", "web")[1]))
+        eventually(lambda: "has ended" in self.two.run("service", "results", "web")[1])
         self.everywhere("web", [])
 
     def test_a_program_that_ends_just_before_its_daemon_returns_is_not_listed_again(self):
@@ -108,10 +109,10 @@ class Services(Hosts):
         os.kill(int(children.read_text().split()[0]), signal.SIGKILL)
         # If it waited for the daemon, its process check would pass, and it would deregister later.
         self.two.start()
-        self.assertEqual(service_run.wait(20), 128 + signal.SIGKILL)
+        self.assertEqual(service_run.wait(PATIENCE), 128 + signal.SIGKILL)
         # A daemon that is back in time learns the signal; otherwise it only misses the process.
         ended = re.compile("has ended|ended with signal 9")
-        self.assertTrue(until(lambda: ended.search(self.two.run("service", "results", "web")[1])))
+        eventually(lambda: ended.search(self.two.run("service", "results", "web")[1]))
         self.everywhere("web", [])
 
     def test_a_check_decides_what_is_listed(self):
@@ -126,8 +127,8 @@ class Services(Hosts):
         code, out, _ = self.two.run("service", "check", "web")
         self.assertEqual(code, 1)
         self.assertIn("HTTP 500", out)
-        self.assertTrue(until(
-            lambda: "HTTP 500" in self.one.run("service", "results", "web", "--host", "two")[1]))
+        eventually(
+            lambda: "HTTP 500" in self.one.run("service", "results", "web", "--host", "two")[1])
         server.status = 200
         self.everywhere("web", ["two/web"])
         self.ok(self.two.run("service", "deregister", "web"))
@@ -141,10 +142,10 @@ class Services(Hosts):
         children = pathlib.Path(f"/proc/{crashing.pid}/task/{crashing.pid}/children").read_text()
         os.kill(int(children.split()[0]), signal.SIGKILL)
         self.everywhere("web", ["one/web"])
-        self.assertEqual(crashing.wait(20), 128 + signal.SIGKILL)
+        self.assertEqual(crashing.wait(PATIENCE), 128 + signal.SIGKILL)
         web.terminate()
         self.everywhere("web", [])
-        self.assertEqual(web.wait(20), 128 + signal.SIGTERM)
+        self.assertEqual(web.wait(PATIENCE), 128 + signal.SIGTERM)
         self.assertEqual(json.loads(self.ok(
             self.one.run("service", "list", "--here", "--json")))["services"], [])
 
@@ -189,7 +190,7 @@ class Services(Hosts):
         file.write_text(text.replace("port = 1", "port = 2"), newline="")
         file.chmod(0o666)
         self.two.process.send_signal(signal.SIGHUP)
-        self.assertTrue(until(lambda: "other users can change this file" in self.two.log()))
+        eventually(lambda: "other users can change this file" in self.two.log())
         self.assertEqual(self.available(self.one, "queue"), ["two/queue"])
         file.unlink()
         self.two.process.send_signal(signal.SIGHUP)
@@ -228,8 +229,8 @@ class Services(Hosts):
         self.two.process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.two.process.send_signal, signal.SIGCONT)
         for daemon in (self.one, self.three):
-            self.assertTrue(until(lambda: not self.available(daemon, "db")))
-        self.assertTrue(until(lambda: self.missing(self.one, "db") == {"db": "its host is dead"}))
+            eventually(lambda: not self.available(daemon, "db"))
+        eventually(lambda: self.missing(self.one, "db") == {"db": "its host is dead"})
 
     def test_whoever_waits_is_answered(self):
         code, _, err = self.one.run("service", "wait", "late", "--for", "100ms")
@@ -284,7 +285,3 @@ class Crash(Hosts):
         self.two.stop(signal.SIGKILL)
         self.everywhere("db", [])
         self.assertGreater(time.monotonic() - killed, 4.5)
-
-
-if __name__ == "__main__":
-    unittest.main()

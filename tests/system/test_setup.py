@@ -9,9 +9,10 @@ import textwrap
 import unittest
 from pathlib import Path
 
-from daemons import FAILED, OK, USAGE, run
-from discovery import Case
-from harness import KEY, Agent, free_port
+from harness.agents import KEY, Agent
+from harness.daemons import FAILED, OK, USAGE, free_port, run
+from harness.discovery import Case
+from harness.waiting import becomes
 
 PATIENT = ("--bind", "127.0.0.1:0", "--ring-pause", "1h")
 
@@ -38,7 +39,7 @@ class Hosts(Case):
         daemon.start()
 
     def operate(self, *arguments: str) -> str:
-        return self.ok(self.first, *arguments, HOME=str(self.first.folder))
+        return self.first.ok(*arguments, HOME=str(self.first.folder))
 
     def group(self, *settings: str, size: int = 3) -> list[Agent]:
         self.first = self.bare("alpha")
@@ -46,16 +47,16 @@ class Hosts(Case):
         self.assertEqual(self.line[:2], ["grapevine", "join"])
         others = [self.bare(name) for name in ("beta", "gamma")[:size - 1]]
         for daemon in others:
-            self.ok(daemon, *self.line[1:], "--timeout", "60s")
+            daemon.ok(*self.line[1:], "--timeout", "60s")
             # During a restart, the daemon of another test could take the usual port.
-            self.ok(daemon, "overlay", "change", "prod", "--bind", "127.0.0.1:0")
+            daemon.ok("overlay", "change", "prod", "--bind", "127.0.0.1:0")
         self.all_see([self.first, *others])
         return [self.first, *others]
 
     def all_see(self, daemons: list[Agent]) -> None:
         for daemon in daemons:
-            self.becomes(lambda each=daemon: each.ask_overlay("GET").json.get("members_alive"),
-                         len(daemons))
+            becomes(lambda each=daemon: each.ask_overlay("GET").json.get("members_alive"),
+                    len(daemons))
 
     def source(self, daemon: Agent, setting: str) -> list[tuple[str, str]]:
         return [(each["value"], each["source"]) for each in daemon.view().get("settings", [])
@@ -75,7 +76,7 @@ class Init(Hosts):
         invitations = alpha.ask_overlay("GET", "/admission").json["invitations"]
         self.assertEqual(sorted(each["uses_left"] for each in invitations), [3, 9])
         for line in (self.line, again, other, self.line):
-            self.ok(beta, *line[1:], "--timeout", "60s")
+            beta.ok(*line[1:], "--timeout", "60s")
         self.all_see([alpha, beta])
         self.assertEqual([daemon.view()["id"] for daemon in (alpha, beta)], before)
         self.assertEqual(alpha.ask_overlay("GET", "/admission").json["mode"], "enforce")
@@ -97,29 +98,29 @@ class Init(Hosts):
     def test_settings_may_be_written_before_the_overlay_exists(self) -> None:
         table = '[overlay.prod]\nbind = "127.0.0.1:0"\nring_pause = "1h"\n'
         self.first, beta = self.bare("alpha", table), self.bare("beta", table)
-        self.ok(beta, *self.operate("init", "prod").split()[1:], "--timeout", "60s")
+        beta.ok(*self.operate("init", "prod").split()[1:], "--timeout", "60s")
         self.restart(beta)
         self.all_see([self.first, beta])
         self.assertEqual(beta.ask_overlay("GET", "/admission").json["mode"], "enforce")
 
     def test_a_retired_host_stays_out_until_it_rejoins(self) -> None:
         alpha, beta, gamma = self.group()
-        self.ok(gamma, "service", "register", "web", "--port", "80")
-        self.ok(gamma, "service", "wait", "web")
+        gamma.ok("service", "register", "web", "--port", "80")
+        gamma.ok("service", "wait", "web")
         self.assertIn("no other host has an available instance of web",
                       gamma.run("retire", "--self")[2])
-        self.ok(beta, "service", "register", "web", "--port", "80")
-        self.ok(gamma, "service", "wait", "web", "--count", "2")
-        self.assertIn("would retire", self.ok(gamma, "retire", "--self", "--dry-run"))
+        beta.ok("service", "register", "web", "--port", "80")
+        gamma.ok("service", "wait", "web", "--count", "2")
+        self.assertIn("would retire", gamma.ok("retire", "--self", "--dry-run"))
         self.assertEqual(gamma.view()["state"], "running")
-        self.ok(gamma, "retire", "--self")
-        self.becomes(lambda: alpha.status_of("gamma"), None)
+        gamma.ok("retire", "--self")
+        becomes(lambda: alpha.status_of("gamma"), None)
         gamma.arguments += ["--join", self.line[2]]
         self.restart(gamma)
         self.assertEqual(gamma.view()["state"], "left")
         self.assertEqual(alpha.run("status")[0], OK)
-        self.assertRegex(self.ok(alpha, "admission"), r"gamma .*gone")
-        self.ok(gamma, "rejoin")
+        self.assertRegex(alpha.ok("admission"), r"gamma .*gone")
+        gamma.ok("rejoin")
         self.restart(gamma)
         self.all_see([alpha, beta, gamma])
 
@@ -137,12 +138,12 @@ class Advice(Hosts):
         for mistake in (["init"], ["overlay", "create"]):
             host = self.bare(mistake[0])
             home = str(host.folder)
-            self.ok(host, *mistake, "prod", *PATIENT, HOME=home)
-            foreign = self.ok(host, "invite", HOME=home)
+            host.ok(*mistake, "prod", *PATIENT, HOME=home)
+            foreign = host.ok("invite", HOME=home)
             code, _, err = host.run(*self.line[1:])
             self.assertEqual(code, FAILED, err)
-            self.ok(host, *re.findall(r"run 'grapevine (.*?)'", err)[0].split())
-            self.ok(host, *self.line[1:], "--timeout", "60s")
+            host.ok(*re.findall(r"run 'grapevine (.*?)'", err)[0].split())
+            host.ok(*self.line[1:], "--timeout", "60s")
             self.assertNotIn("prod.key", host.run("retire", "--self", "--dry-run", HOME=home)[2])
         for member in (alpha, host):
             code, _, err = member.run("join", foreign)
@@ -182,16 +183,16 @@ class Advice(Hosts):
         self.assertEqual(open_ids(alpha), [])
         later = json.loads(self.operate("invite", "--uses", "2", "--json"))
         early = self.bare("early")
-        self.ok(early, "join", later["token"], "--timeout", "60s")
+        early.ok("join", later["token"], "--timeout", "60s")
         self.operate("keys", "rotate")
         beta.start()
-        self.becomes(lambda: alpha.ask_overlay("GET", "/keys").json["is_complete"], True)
-        self.becomes(lambda: open_ids(beta), [later["id"]])
+        becomes(lambda: alpha.ask_overlay("GET", "/keys").json["is_complete"], True)
+        becomes(lambda: open_ids(beta), [later["id"]])
         gamma = self.bare("gamma")
-        self.ok(gamma, "join", later["token"], "--timeout", "60s")
+        gamma.ok("join", later["token"], "--timeout", "60s")
         self.all_see([alpha, beta, early, gamma])
         for daemon in (early, gamma):
-            self.becomes(lambda each=daemon: each.view()["key_ids"], [2])
+            becomes(lambda each=daemon: each.view()["key_ids"], [2])
 
     def test_a_daemon_that_joined_with_flags_restarts_without_the_invitation(self) -> None:
         alpha, = self.group(size=1)
@@ -215,20 +216,20 @@ class Definition(Hosts):
         self.write(beta, 'labels = { dc = "fra" }\n[overlay.prod]\nservice_policy = "local"\n'
                          'seeds = ["127.0.0.1:9"]\nadmission = "required"\n')
         self.assertEqual(self.check(beta)[::2], (OK, ""))
-        for apply in (lambda: self.ok(beta, "reload"), lambda: self.restart(beta)):
+        for apply in (lambda: beta.ok("reload"), lambda: self.restart(beta)):
             apply()
             self.all_see([alpha, beta])
             self.assertEqual(self.source(beta, "service_policy"), [("local", "configuration")])
             self.assertEqual(self.source(beta, "bind"), [("127.0.0.1:0", "stored")])
             self.assertEqual(self.source(beta, "keys"), [("", "stored")])
             self.assertEqual(self.source(beta, "seeds")[1], ("127.0.0.1:9", "configuration"))
-            self.becomes(lambda: "dc=fra" in self.ok(alpha, "members"), True)
-        self.assertRegex(self.ok(beta, "info"), r"prod +service_policy +configuration +local")
+            becomes(lambda: "dc=fra" in alpha.ok("members"), True)
+        self.assertRegex(beta.ok("info"), r"prod +service_policy +configuration +local")
         code, _, err = beta.run("overlay", "change", "prod", "--service-policy", "all")
         self.assertEqual(code, FAILED)
         self.assertIn("the configuration of the daemon sets service_policy", err)
         self.write(beta, "")
-        self.ok(beta, "reload")
+        beta.ok("reload")
         self.assertEqual(self.source(beta, "service_policy"), [])
         self.all_see([alpha, beta])
 
@@ -245,10 +246,10 @@ class Definition(Hosts):
         table = '[overlay.prod]\nbind = "127.0.0.1:0"\nring_pause = "1h"\n'
         alpha = self.bare("alpha", f'{table}keys = ["{KEY}"]\n')
         beta = self.bare("beta")
-        self.ok(beta, "join", self.ok(alpha, "invite").strip(), "--timeout", "60s")
+        beta.ok("join", alpha.ok("invite").strip(), "--timeout", "60s")
         self.write(alpha, table)
         # It is in a group once it has stored a peer.
-        self.becomes(lambda: self.check(alpha)[0], FAILED)
+        becomes(lambda: self.check(alpha)[0], FAILED)
         self.assertIn("put the keys back", alpha.run("reload")[2])
         alpha.stop()
         with self.assertRaisesRegex(AssertionError, "put the keys back"):
@@ -256,38 +257,38 @@ class Definition(Hosts):
 
     def test_an_invitation_carries_the_common_settings(self) -> None:
         alpha, beta = self.bare("alpha"), self.bare("beta")
-        self.ok(alpha, "overlay", "create", "prod", *PATIENT, "--zone-label", "dc")
-        self.ok(beta, "join", self.ok(alpha, "invite").strip(), "--timeout", "60s")
+        alpha.ok("overlay", "create", "prod", *PATIENT, "--zone-label", "dc")
+        beta.ok("join", alpha.ok("invite").strip(), "--timeout", "60s")
         self.assertEqual(self.source(beta, "zone_label"), [("dc", "stored")])
-        self.becomes(lambda: len(set(re.findall(r'"fingerprint":"(\w+)"',
-                                                self.ok(beta, "query", "config")))), 1)
+        becomes(lambda: len(set(re.findall(r'"fingerprint":"(\w+)"',
+                                           beta.ok("query", "config")))), 1)
 
     def test_the_settings_of_init_reach_a_host_whose_invitation_has_lost_them(self) -> None:
         self.group("--zone-label", "dc", size=1)
         beta = self.bare("beta")
-        self.ok(beta, "join", re.findall(r"gv2\.[\w-]+", self.line[2])[0], "--timeout", "60s")
-        self.becomes(lambda: self.source(beta, "zone_label"), [("dc", "overlay")])
+        beta.ok("join", re.findall(r"gv2\.[\w-]+", self.line[2])[0], "--timeout", "60s")
+        becomes(lambda: self.source(beta, "zone_label"), [("dc", "overlay")])
 
     def test_a_difference_is_reported_until_one_command_ends_it(self) -> None:
         # The seed must keep its address when it opens the overlay again.
         alpha, beta, gamma = self.group("--bind", f"127.0.0.1:{free_port()}")
         self.assertIn("config propose",
                       gamma.run("overlay", "change", "prod", "--zone-label", "x")[2])
-        self.becomes(lambda: self.problems(alpha), ["settings_differ"])
+        becomes(lambda: self.problems(alpha), ["settings_differ"])
         self.assertRegex(alpha.run("status")[1], r"(?s)settings_differ on gamma\b.*zone_label=x")
         beta.stop()
         self.operate("config", "propose", "zone_label=dc", "ring_pause=30m")
         beta.start()
         for daemon in (alpha, beta, gamma):
-            self.becomes(lambda each=daemon: self.source(each, "zone_label"), [("dc", "overlay")])
+            becomes(lambda each=daemon: self.source(each, "zone_label"), [("dc", "overlay")])
         self.all_see([alpha, beta, gamma])
-        self.becomes(lambda: self.problems(alpha), [])
+        becomes(lambda: self.problems(alpha), [])
         self.restart(gamma)
         self.assertEqual(self.source(gamma, "ring_pause"), [("30m", "overlay")])
         self.assertIn("for all members",
                       gamma.run("overlay", "change", "prod", "--ring-pause", "1s")[2])
         self.operate("config", "propose", "zone_label=")
-        self.becomes(lambda: gamma.view().get("zone_label"), None)
+        becomes(lambda: gamma.view().get("zone_label"), None)
 
     def test_a_bad_common_setting_changes_nothing(self) -> None:
         alpha, = self.group(size=1)
@@ -314,13 +315,13 @@ class Listener(Hosts):
         alpha, = self.group(size=1)
         self.assertEqual(alpha.ask("PUT", "/v1/dns").status, 204)
         address = self.address(alpha)
-        self.becomes(lambda: self.answers(alpha), "127.0.0.1")
+        becomes(lambda: self.answers(alpha), "127.0.0.1")
         alpha.stop()
         with socket.socket(type=socket.SOCK_DGRAM) as other:
             other.bind(("127.0.0.1", int(address.rpartition(":")[2])))
             alpha.start()
-            self.becomes(lambda: self.problems(alpha), ["listener_waiting"])
-        self.becomes(lambda: self.address(alpha), address)
+            becomes(lambda: self.problems(alpha), ["listener_waiting"])
+        becomes(lambda: self.address(alpha), address)
         self.write(alpha, '[dns]\nbind = "127.0.0.1:0"\n')
         self.restart(alpha)
         self.assertEqual((self.address(alpha), self.answers(alpha)), (address, "127.0.0.1"))
@@ -367,7 +368,3 @@ class Surface(unittest.TestCase):
         for words in (["invite"], ["join"], ["init"], ["admission", "withdraw"]):
             text = re.sub(r"(?ms)^  --token.*?(?=^  --[^t]|^$)", "", run("help", *words)[1])
             self.assertNotIn("token", text.lower(), json.dumps(words))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from pages import CHECKOUT
+from harness.daemons import CHECKOUT
 
 PAGE = "tests/shipped.md"
 FOLDERS = ("examples/", "packaging/")
@@ -43,7 +43,3 @@ class Shipped(unittest.TestCase):
                 else:
                     self.assertTrue(f"def {span}(" in file.read_text(),
                                     f"{PAGE} names {span}, which is not in {file}")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,43 +1,10 @@
 """Trouble of daemons or of gossip alone takes no working instance from a reader."""
 
-import json
-import subprocess
-import sys
-import unittest
+from harness.daemons import SLOW_DEATHS, TIMED_OUT
+from harness.serving import Hosts, consul, dns, output
+from harness.waiting import becomes
 
-from daemons import (BINARY, NO_DEATHS, PATIENCE, SLOW_DEATHS, TIMED_OUT, end_with_parent,
-                     environment)
-from networks import NetworkTest
-
-SERVER = """import socket
-with socket.create_server(("", 8080)) as server:
-    print(flush=True)
-    while True:
-        server.accept()[0].close()
-"""
-FLAGS = ("--seed", "192.0.2.1:9471", "--dns-bind", "127.0.0.1:8600",
-         "--consul-bind", "127.0.0.1:8500")
 NO_GOSSIP = "iifname lan meta l4proto udp drop"
-
-
-def output(daemon, *command):
-    return subprocess.run([*daemon.machine.enter, *command], capture_output=True, text=True,
-                          timeout=PATIENCE, check=False).stdout
-
-
-def dns(daemon, name="web", server="127.0.0.1"):
-    """The addresses, or else the code of the answer."""
-    text = output(daemon, "dig", f"@{server}", "-p", "8600", f"{name}.service.grapevine.internal")
-    rows = [line.split() for line in text.splitlines() if not line.startswith(";")]
-    found = sorted(row[4] for row in rows if row[3:4] == ["A"])
-    return found or text.partition("status: ")[2].partition(",")[0]
-
-
-def consul(daemon, path):
-    """The document, or else the status."""
-    text = output(daemon, "curl", "-s", "--noproxy", "*", "-w", "%{http_code}",
-                  f"http://127.0.0.1:8500/v1/{path}")
-    return json.loads(text[:-3]) if text.endswith("200") else int(text[-3:])
 
 
 def healthy(daemon, query=""):
@@ -46,57 +13,15 @@ def healthy(daemon, query=""):
             if all(check["Status"] == "passing" for check in each["Checks"])]
 
 
-class Hosts(NetworkTest):
-    def start(self, number, *flags, detection=NO_DEATHS, rule="", more=()):
-        machine = self.host(f"192.0.2.{number}/24", *more)
-        if rule:
-            machine.filter(rule)
-        daemon = self.member(machine, f"h{number}", *FLAGS, *detection, *flags)
-        daemon.machine = machine
-        return daemon
-
-    def group(self, size, detection=NO_DEATHS):
-        daemons = [self.start(number + 1, detection=detection) for number in range(size)]
-        self.all_see(*daemons)
-        return daemons
-
-    def launch(self, daemon, *command, **more):
-        process = self.enterContext(subprocess.Popen(
-            [*daemon.machine.enter, *command], preexec_fn=end_with_parent, **more))
-        self.addCleanup(process.kill)
-        return process
-
-    def serve(self, daemon, *flags):
-        server = self.launch(daemon, sys.executable, "-c", SERVER, stdout=subprocess.PIPE)
-        server.stdout.readline()
-        self.ask(daemon, "service", "register", "web", "--port", "8080", *flags)
-        return server
-
-    def render(self, daemon, options=""):
-        """Returns a function that gives the addresses in the file."""
-        target, config = daemon.folder / "list", daemon.folder / "render.toml"
-        config.write_text(f'''[template.list]
-target = "{target}"
-format = "text"
-read.web = {{ service = "web", minimum = 0{options} }}
-text = "list {{{{#web}}}}{{{{address}}}} {{{{/web}}}}"
-interval = "0s"
-''')
-        config.chmod(0o600)
-        self.launch(daemon, BINARY, "render", "--config", config, "--state", daemon.folder / "r",
-                    "--url", daemon.url, "--token-file", daemon.state / "token", env=environment())
-        return lambda: target.exists() and target.read_text().split()[1:]
-
-
 class Silence(Hosts):
     def test_readers_of_whole_lists_lose_a_program_that_ends_while_its_daemon_restarts(self):
         one, two = self.group(2)
         self.serve(one)
         server = self.serve(two)
-        self.becomes(lambda: dns(one), ["192.0.2.1", "192.0.2.2"])
+        becomes(lambda: dns(one), ["192.0.2.1", "192.0.2.2"])
         two.stop()
         server.kill()
-        self.becomes(lambda: dns(one), ["192.0.2.1"])
+        becomes(lambda: dns(one), ["192.0.2.1"])
         self.assertEqual(healthy(one), ["192.0.2.1"])
 
     def test_a_reader_without_gossip_keeps_the_instances_that_work(self):
@@ -104,21 +29,21 @@ class Silence(Hosts):
         server, both = self.serve(one), ["192.0.2.1", "192.0.2.2"]
         self.serve(two)
         rendered = self.render(proxy)
-        self.becomes(lambda: (dns(proxy), rendered()), (both, both))
-        self.becomes(lambda: "h3" in one.run("service", "readers", "web")[1], True)
+        becomes(lambda: (dns(proxy), rendered()), (both, both))
+        becomes(lambda: "h3" in one.run("service", "readers", "web")[1], True)
         proxy.machine.filter(NO_GOSSIP)
-        self.becomes(lambda: len(self.members(proxy, "--status", "dead")), 2)
-        self.becomes(lambda: (dns(proxy), healthy(proxy, "?passing"), healthy(proxy)), (both,) * 3)
-        self.becomes(lambda: "web is still used on h3" in proxy.run("status")[1], True)
+        becomes(lambda: len(self.members(proxy, "--status", "dead")), 2)
+        becomes(lambda: (dns(proxy), healthy(proxy, "?passing"), healthy(proxy)), (both,) * 3)
+        becomes(lambda: "web is still used on h3" in proxy.run("status")[1], True)
         self.assertIn("its port accepts", proxy.run("service", "show", "web")[1])
 
-        self.becomes(lambda: list(self.members(one, "--status", "dead")), ["h3"])
+        becomes(lambda: list(self.members(one, "--status", "dead")), ["h3"])
         code, _, said = one.run("service", "drain", "web", "--timeout", "1s")
         self.assertEqual((code, "h3" in said), (TIMED_OUT, True), said)
         server.kill()
-        self.becomes(lambda: dns(proxy), ["192.0.2.2"])
+        becomes(lambda: dns(proxy), ["192.0.2.2"])
         self.serve(proxy)
-        self.becomes(rendered, [*both, "192.0.2.3"])
+        becomes(rendered, [*both, "192.0.2.3"])
 
     def test_a_host_that_never_joined_denies_nothing_and_one_that_did_answers_from_its_disk(self):
         first = self.start(1)
@@ -126,7 +51,7 @@ class Silence(Hosts):
         new = self.start(2, rule=NO_GOSSIP)
         self.ask(new, "service", "register", "own", "--port", "80")
         self.ask(new, "state", "put", "own", "1")
-        self.becomes(lambda: dns(new, "own"), ["192.0.2.2"])
+        becomes(lambda: dns(new, "own"), ["192.0.2.2"])
         self.assertEqual(self.ask(new, "state", "get", "own")["value"], "1")
         self.assertEqual(dns(new), "SERVFAIL")
         for path in ("health/service/web?passing&stale", "catalog/services", "kv/none"):
@@ -135,12 +60,12 @@ class Silence(Hosts):
             self.assertIn("has not joined", new.run(*command.split())[2], command)
 
         new.machine.shell("nft flush ruleset")
-        self.becomes(lambda: (dns(new), dns(new, "none")), (["192.0.2.1"], "NXDOMAIN"))
+        becomes(lambda: (dns(new), dns(new, "none")), (["192.0.2.1"], "NXDOMAIN"))
         self.assertEqual(consul(new, "kv/none"), 404)
         new.machine.filter(NO_GOSSIP)
         new.stop()
         new.start()
-        self.becomes(lambda: dns(new), ["192.0.2.1"])
+        becomes(lambda: dns(new), ["192.0.2.1"])
 
     def test_a_host_among_its_own_seeds_denies_no_service_until_it_has_joined(self):
         self.serve(self.start(1))
@@ -152,19 +77,19 @@ class Silence(Hosts):
         self.assertIn("has not joined", new.run("service", "show", "web")[2])
         self.assertIn("SERVFAIL", output(new, "dig", "@127.0.0.1", "-p", "8600",
                                          "h1.node.grapevine.internal"))
-        self.becomes(lambda: dns(new, "own"), ["192.0.2.2"])
+        becomes(lambda: dns(new, "own"), ["192.0.2.2"])
         self.ask(new, "service", "deregister", "own")
-        self.becomes(lambda: consul(new, "health/service/own"), [])
+        becomes(lambda: consul(new, "health/service/own"), [])
 
         new.machine.shell("nft flush ruleset")
-        self.becomes(lambda: (dns(new), dns(new, "none")), (["192.0.2.1"], "NXDOMAIN"))
+        becomes(lambda: (dns(new), dns(new, "none")), (["192.0.2.1"], "NXDOMAIN"))
 
     def test_the_first_host_denies_services_once_another_has_joined_it(self):
         # A closed port proves nothing: the daemons of hosts that are no seeds may run.
         first = self.start(1, "--seed", "127.0.0.1:9")
         self.assertEqual(consul(first, "health/service/web"), 500)
         self.start(2)
-        self.becomes(lambda: dns(first), "NXDOMAIN")
+        becomes(lambda: dns(first), "NXDOMAIN")
 
     def test_a_template_fails_open_without_what_is_drained(self):
         one, two = self.group(2)
@@ -172,22 +97,22 @@ class Silence(Hosts):
         for daemon, status in ((one, "critical"), (two, "passing")):
             self.serve(daemon, "--ttl", "1h")
             self.ask(daemon, "service", "report", "web", "--status", status)
-        self.becomes(rendered, ["192.0.2.2"])
+        becomes(rendered, ["192.0.2.2"])
         self.ask(two, "service", "report", "web", "--status", "critical")
-        self.becomes(rendered, ["192.0.2.1", "192.0.2.2"])
+        becomes(rendered, ["192.0.2.1", "192.0.2.2"])
         self.assertEqual(healthy(one, "?passing"), [])
         self.ask(two, "service", "drain", "web")
         self.assertEqual(rendered(), ["192.0.2.1"])
         self.ask(one, "service", "register", "web", "--port", "8080", "--ttl", "1h", "--fail-open")
-        self.becomes(lambda: (dns(two), healthy(two, "?passing")), (["192.0.2.1"],) * 2)
+        becomes(lambda: (dns(two), healthy(two, "?passing")), (["192.0.2.1"],) * 2)
         said = one.run("service", "register", "web", "--meta", "grapevine_fail_open=yes")[2]
         self.assertIn("write true or false", said)
 
     def test_a_drain_asks_through_a_third_host(self):
         _, east, west = self.group(3)
         self.serve(east)
-        self.becomes(lambda: dns(west), ["192.0.2.2"])
-        self.becomes(lambda: "h3" in east.run("service", "readers", "web")[1], True)
+        becomes(lambda: dns(west), ["192.0.2.2"])
+        becomes(lambda: "h3" in east.run("service", "readers", "web")[1], True)
         west.machine.filter("ip saddr 192.0.2.2 drop")
         readers = self.ask(east, "service", "drain", "web", "--timeout", "55s")["readers"]
         self.assertEqual([(each["host"], each["state"]) for each in readers], [("h3", "assumed")])
@@ -197,27 +122,23 @@ class Silence(Hosts):
         near = self.start(2, more=["10.2.0.2/24"])
         self.serve(self.start(3, "--advertise", "10.2.0.3:9471", "--advertise", "192.0.2.3:9471",
                               more=["10.2.0.3/24"]))
-        self.becomes(lambda: (dns(far), dns(near)), (["192.0.2.3"], ["10.2.0.3"]))
+        becomes(lambda: (dns(far), dns(near)), (["192.0.2.3"], ["10.2.0.3"]))
         self.assertEqual(healthy(far), ["192.0.2.3"])
 
     def test_a_path_that_drops_large_datagrams_is_a_condition(self):
         one, far = self.group(2)
         far.machine.filter("iifname lan meta length gt 700 drop")
         self.ask(one, "state", "put", "large", "x" * 800)
-        self.becomes(lambda: "map_behind" in self.conditions(far), True)
+        becomes(lambda: "map_behind" in self.conditions(far), True)
         far.machine.shell("nft flush ruleset")
-        self.becomes(lambda: (far.run("state", "get", "large")[0], self.conditions(far)), (0, {}))
+        becomes(lambda: (far.run("state", "get", "large")[0], self.conditions(far)), (0, {}))
 
     def test_listeners_wait_for_their_address(self):
         daemon = self.start(1, "--dns-bind", "127.0.0.1:8600,172.17.0.1:8600",
                             "--xds-bind", "172.17.0.1:8502")
         self.serve(daemon)
-        self.becomes(lambda: [each["subject"] for each in self.ask(daemon, "info")["conditions"]
-                              if each["name"] == "listener_waiting"], ["xds.bind"])
+        becomes(lambda: [each["subject"] for each in self.ask(daemon, "info")["conditions"]
+                         if each["name"] == "listener_waiting"], ["xds.bind"])
         daemon.machine.ip("address", "add", "172.17.0.1/16", "dev", "lo")
-        self.becomes(lambda: dns(daemon, server="172.17.0.1"), ["192.0.2.1"])
-        self.becomes(lambda: "listener_waiting" in self.conditions(daemon), False)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)
+        becomes(lambda: dns(daemon, server="172.17.0.1"), ["192.0.2.1"])
+        becomes(lambda: "listener_waiting" in self.conditions(daemon), False)

@@ -3,20 +3,23 @@
 
 import concurrent.futures
 import pathlib
-import sys
 import tempfile
-import unittest
 import urllib.parse
 from typing import Any
 
-COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
-sys.path.insert(0, str(COMPATIBILITY))
+import pytest
 
-import largest_rows                                 # noqa: E402
-import surface                                      # noqa: E402
-from daemons import run, until                      # noqa: E402
-from discovery import Case, Request, dig            # noqa: E402
-from harness import Agent, end                      # noqa: E402
+import largest_rows
+import surface
+from harness.agents import Agent, end
+from harness.daemons import run
+from harness.discovery import Case, Request, dig
+from harness.waiting import becomes, eventually
+
+pytestmark = pytest.mark.scenario
+
+COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
+
 
 Json = dict[str, Any]
 
@@ -85,7 +88,7 @@ class Sizes(Case):
         token = self.call(first, "POST", "/invite")["token"]
         other = self.enterContext(Agent("--name", name, "--bind", "127.0.0.1:0", "--join", token,
                                         *arguments, overlay=first.overlay))
-        self.becomes(lambda: first.sees(name) and other.sees(first.view()["member_name"]), True)
+        becomes(lambda: first.sees(name) and other.sees(first.view()["member_name"]), True)
         return other
 
     def conditions(self, agent: Agent, name: str) -> list[str]:
@@ -94,7 +97,7 @@ class Sizes(Case):
 
     def remote(self, reader: Agent, host: str, instance: str) -> Json:
         path = f"/local-services/{quoted(instance)}?host={host}"
-        until(lambda: reader.ask_overlay("GET", path).status == 200)
+        eventually(lambda: reader.ask_overlay("GET", path).status == 200)
         return self.call(reader, "GET", path)
 
     def fill_services(self, full: Agent) -> None:
@@ -135,9 +138,9 @@ class Sizes(Case):
             "services": [f"{n:s<63}" for n in range(256)]})
         self.call(full, "POST", "/invite",
                   {"seeds": [f"127.0.0.1:{n + 1}" for n in range(64)]})
-        self.ok(full, "summary", "define", NAME, "--operator-key", key,
+        full.ok("summary", "define", NAME, "--operator-key", key,
                 "select count(*) as n".ljust(627) + " from members")
-        self.ok(full, "wipe", "state:".ljust(64, "w"), "--operator-key", key)
+        full.ok("wipe", "state:".ljust(64, "w"), "--operator-key", key)
 
     def fill_memory(self, full: Agent) -> Json:
         """What no restart keeps. Returns the receipt of an event."""
@@ -166,8 +169,8 @@ class Sizes(Case):
                                 service=f"reported?host={HOST}" if is_local else SERVICE,
                                 key=quoted(text(256) if "/state/" in route else text(64, 0)))
             path += queries.get(route.rpartition("/")[2], "")
-            if not until(lambda at=path: agent.ask("GET", at, headers=ONE_PAGE).status == 200):
-                self.fail(f"{route}: {agent.ask('GET', path, headers=ONE_PAGE).text[:400]}")
+            eventually(lambda at=path: agent.ask("GET", at, headers=ONE_PAGE).status == 200,
+                       lambda: f"{route}: {agent.ask('GET', path, headers=ONE_PAGE).text[:400]}")
 
     def read_in_other_ways(self, agent: Agent) -> None:
         for path in (f"health/service/{SERVICE}", f"health/checks/{SERVICE}", "health/state/any",
@@ -205,7 +208,7 @@ class Sizes(Case):
         reader = self.join(full, "reader", *shared)
         self.call(reader, "PUT", f"/record/{quoted(text(64, 0))}", {"value": noise(768)})
         receipt = self.fill_memory(full)
-        self.becomes(lambda: sum(each["available"] for each in reader.ask_overlay(
+        becomes(lambda: sum(each["available"] for each in reader.ask_overlay(
             "GET", "/services").json.get("services", [])), 509)
         self.read_every_route(reader, receipt)
         for agent in (reader, full):
@@ -214,7 +217,7 @@ class Sizes(Case):
             self.assertEqual(len(self.remote(reader, HOST, instance)["checks"]), count)
         self.assertTrue(self.call(reader, "GET", f"/state/{quoted(text(256))}")["value"] ==
                         noise(65536))
-        self.becomes(lambda: RECORD.items() <= self.record(reader, HOST).items(), True)
+        becomes(lambda: RECORD.items() <= self.record(reader, HOST).items(), True)
         self.assertEqual(reader.members()[HOST]["labels"], LABELS)
         self.assertEqual(self.conditions(full, "services_unpublished"), [])
 
@@ -237,10 +240,10 @@ class Sizes(Case):
         first = self.opened(release, rows)
         self.restart(first)
         reader = self.join(first, "reader")
-        self.becomes(lambda: reader.ask_overlay("GET", f"/state/{largest_rows.MAP_KEY}").json.get(
+        becomes(lambda: reader.ask_overlay("GET", f"/state/{largest_rows.MAP_KEY}").json.get(
             "value") == largest_rows.MAP_VALUE, True)
-        self.becomes(lambda: self.record(reader, "first").get(largest_rows.RECORD_KEY),
-                     largest_rows.RECORD_VALUE)
+        becomes(lambda: self.record(reader, "first").get(largest_rows.RECORD_KEY),
+                largest_rows.RECORD_VALUE)
         for instance in {largest_rows.JSON_ID, largest_rows.BINARY_ID} & {row[1] for row in rows}:
             self.assertEqual(self.remote(reader, "first", instance)["maintenance"],
                              "é" * 510 + "...")
@@ -256,32 +259,28 @@ class Sizes(Case):
         first = self.opened("eab10b4", [
             largest_rows.json_service(n, {"id": f"s{n}", "name": "s"}, maintenance="repairs")
             for n in range(513)])
-        self.becomes(lambda: len(self.conditions(first, "service_damaged")), 1)
-        self.becomes(lambda: first.counters()["service_instances"], 512)
+        becomes(lambda: len(self.conditions(first, "service_damaged")), 1)
+        becomes(lambda: first.counters()["service_instances"], 512)
 
     def test_three_hosts_that_publish_large_events_at_once_lose_none(self) -> None:
         hosts = [self.start("alpha")]
         hosts += [self.join(hosts[0], name) for name in ("beta", "gamma")]
-        self.becomes(lambda: all(host.sees("alpha", "beta", "gamma") for host in hosts), True)
+        becomes(lambda: all(host.sees("alpha", "beta", "gamma") for host in hosts), True)
 
         def publish(host: Agent) -> None:
             for _ in range(200):
-                self.assertTrue(until(lambda: host.publish("t", b"x" * 100_000).status == 202))
+                eventually(lambda: host.publish("t", b"x" * 100_000).status == 202)
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(publish, hosts))
-        self.becomes(lambda: [h.counters()["events_delivered_total"] for h in hosts], [600] * 3)
+        becomes(lambda: [h.counters()["events_delivered_total"] for h in hosts], [600] * 3)
 
     def test_a_flood_is_named_and_erases_no_event_of_another_host(self) -> None:
         quiet = self.start("quiet", "--retention-bytes", "1MiB")
         noisy = self.join(quiet, "noisy")
         quiet.publish("deploy", "kept")
-        self.assertTrue(until(lambda: noisy.publish("t", b"x" * 100_000) and
-                              quiet.counters()["events_delivered_total"] > 30 and
-                              "'noisy'" in "".join(self.conditions(quiet, "events_flooding"))))
+        eventually(lambda: noisy.publish("t", b"x" * 100_000) and
+                   quiet.counters()["events_delivered_total"] > 30 and
+                   "'noisy'" in "".join(self.conditions(quiet, "events_flooding")))
         page = quiet.ask_overlay("GET", "/events?from=oldest&topic=deploy", headers=ONE_PAGE)
         self.assertIn("kept", page.text)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,9 +10,14 @@ import tempfile
 import tomllib
 import unittest
 
-from daemons import BINARY, FAILED, OK, USAGE, environment, run, until
-from harness import Agent
-from state_files import change
+import pytest
+
+from harness.agents import Agent
+from harness.daemons import BINARY, FAILED, OK, USAGE, environment, run
+from harness.state_files import change
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.scenario
 
 KEY = "1:" + "A" * 43
 OVERLAY = f'[overlay.demo]\nbind = "127.0.0.1:0"\nkeys = ["{KEY}"]\n'
@@ -172,8 +177,8 @@ class Paths(Slips):
                 [BINARY, "agent", "--config", self.config, "--http-bind", "127.0.0.1:0"],
                 stderr=log, env=environment(HOME=str(self.home))) as daemon:
             try:
-                until(lambda: "is ready" in (self.folder / "log").read_text()
-                      or daemon.poll() is not None)
+                eventually(lambda: "is ready" in (self.folder / "log").read_text()
+                           or daemon.poll() is not None)
                 members = self.assert_works(run("members", "--json", HOME=str(self.home),
                                                 GRAPEVINE_CONFIG=str(self.config)))
                 return json.loads(members)["members"][0]["id"]
@@ -250,7 +255,7 @@ class Settings(Slips):
                 '"udp://127.0.0.1:1","tcp://127.0.0.1:2"') AS BLOB) WHERE bucket = 'overlays'""")
         self.assertEqual(agent.start().view()["seeds"], ["127.0.0.1:1"])
         self.assertEqual([member["id"] for member in agent.members().values()], identity)
-        self.assertTrue(until(lambda: "ignores a stored seed: 'tcp:" in agent.log()), agent.log())
+        eventually(lambda: "ignores a stored seed: 'tcp:" in agent.log(), agent.log)
 
     def test_switches_take_true_and_false(self):
         config = self.effective(text=f"dns.only_passing = true\n{OVERLAY}multicast = true\n"
@@ -394,7 +399,3 @@ class Scenarios(Slips):
     def test_the_flag_members_decides_which_targets_exist(self):
         self.assert_works(self.simulate('do = "kill"; target = 5', "--members", "6"))
         self.assert_says(self.simulate('do = "kill"; target = 4', "--members", "4"), "among 4")
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

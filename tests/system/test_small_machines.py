@@ -1,13 +1,16 @@
 """The claims of examples/raspberry-pi/README.md that need no ARM build."""
 
 import subprocess
-import unittest
 from pathlib import Path
 
-from daemons import Daemon, end_with_parent, until
-from harness import TIMED
-from networks import Namespace, NetworkTest
-from pages import CHECKOUT
+import pytest
+
+from harness.claims import TIMED
+from harness.daemons import CHECKOUT, Daemon, end_with_parent
+from harness.networks import Namespace, NetworkTest
+from harness.waiting import becomes, eventually
+
+pytestmark = pytest.mark.scenario
 
 
 class SmallMachines(NetworkTest):
@@ -38,11 +41,11 @@ class SmallMachines(NetworkTest):
         self.assert_event_arrives(right, early, "to")
         self.assert_event_arrives(early, right, "from")
         self.ask(right, "state", "put", "color", "green")
-        self.assertTrue(until(lambda: self.counter(early, "state_dropped_future_total")))
+        eventually(lambda: self.counter(early, "state_dropped_future_total"))
         (early.folder / "set").write_text("+0")
         (early.folder / "set").replace(clock)
         self.logs(early, "clock jumped")
-        self.becomes(lambda: early.run("state", "get", "color")[1].strip(), "green")
+        becomes(lambda: early.run("state", "get", "color")[1].strip(), "green")
         self.assert_event_arrives(early, right, "later")
 
     def test_half_of_512_mb_is_enough_for_100_mb_of_events(self) -> None:
@@ -52,7 +55,7 @@ class SmallMachines(NetworkTest):
             subprocess.run(["prlimit", f"--pid={board.run_file['pid']}", f"--data={256 << 20}"],
                            check=True)
         for _ in range(100):
-            self.becomes(lambda: boards[0].run("publish", "bulk", "-", stdin="x" * 10**6)[0], 0)
+            becomes(lambda: boards[0].run("publish", "bulk", "-", stdin="x" * 10**6)[0], 0)
         self.assert_event_arrives(boards[0], boards[1], "last")
         resident = max(self.ask(board, "info")["resident_bytes"] for board in boards)
         self.assertLess(resident, 100e6)
@@ -73,7 +76,7 @@ class SmallMachines(NetworkTest):
             host.filter(f"ip daddr 224.0.0.0/4 ip saddr != 192.0.2.{number} "
                         "numgen inc mod 2 == 0 drop")
         boards = [self.board(number, host).start() for number, host in enumerate(hosts, 1)]
-        until(lambda: len(self.members(boards[2])) == 3, 90)
+        eventually(lambda: len(self.members(boards[2])) == 3, seconds=90)
         self.all_see(*boards)
         for host in hosts:
             host.filter("ip daddr 224.0.0.0/4 drop")
@@ -88,7 +91,3 @@ class SmallMachines(NetworkTest):
             if TIMED:  # The radio leaves only 200 ms of the pause that the profile tolerates.
                 self.assertNotIn(b'"died"', changes)
         self.all_see(*boards)
-
-
-if __name__ == "__main__":
-    unittest.main()

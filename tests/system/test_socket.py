@@ -17,8 +17,10 @@ import subprocess
 import tempfile
 import time
 
-from daemons import BINARY, PATIENCE, environment, run
-from harness import Agent, agents, check, end, main, skip, tell, wait_until
+from harness.agents import Agent, agents, end
+from harness.claims import check, skip, tell
+from harness.daemons import BINARY, environment, run
+from harness.waiting import PATIENCE, eventually
 
 OVERLAY = ("--overlay", "demo", "--bind", "127.0.0.1:0")
 WAITING = 5000
@@ -80,7 +82,8 @@ def test_the_user_of_the_daemon_needs_no_token():
         second = Agent("--http-socket", path, folder=d1.folder / "second")
         second.folder.mkdir()
         second.launch()
-        check(second.process.wait(20) == 1 and f"another process listens on {path}" in second.log(),
+        check(second.process.wait(PATIENCE) == 1
+              and f"another process listens on {path}" in second.log(),
               "a second daemon does not take it", second.log())
         check(ask(path, "GET", "/v1/info") == "200", "the first one still has it")
 
@@ -117,7 +120,8 @@ def test_the_members_of_a_group_may_read_and_publish():
 
             (state / "run.json").write_text(json.dumps({"socket": str(path)}))
             program = shutil.copy(BINARY, folder / "grapevine")
-            done = subprocess.run([program, "members"], text=True, capture_output=True, timeout=30,
+            done = subprocess.run([program, "members"], text=True, capture_output=True,
+                                  timeout=PATIENCE,
                                   check=False, cwd="/",
                                   env=environment(XDG_STATE_HOME=str(state.parent)), user=MEMBER,
                                   group=MEMBER, extra_groups=[GROUP])
@@ -152,7 +156,7 @@ def open_streams(agent, count):
                f"Accept: text/event-stream\r\nAuthorization: Bearer {agent.token}\r\n\r\n").encode()
     streams = []
     for _ in range(count):
-        stream = socket.create_connection((host, int(port)), timeout=30)
+        stream = socket.create_connection((host, int(port)), timeout=PATIENCE)
         stream.sendall(request)
         streams.append(stream)
     for stream in streams:
@@ -186,7 +190,7 @@ def test_thousands_wait_and_health_checks_are_answered():
         code = ask(d1.run_file["socket"], "GET", "/v1/health")
         check(code == "200", "over the socket too", code)
         streams.pop().close()
-        wait_until(lambda: d1.publish("all", "news").status == 202, PATIENCE, "there is room again")
+        eventually(lambda: d1.publish("all", "news").status == 202, "there is room again")
         waiting = {stream.fileno(): stream for stream in streams}
         poll = select.poll()
         for descriptor in waiting:
@@ -201,7 +205,3 @@ def test_thousands_wait_and_health_checks_are_answered():
         for stream in streams:
             stream.close()
     return None
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -4,8 +4,12 @@ import json
 import unittest
 from typing import Any
 
-from daemons import until
-from harness import Agent, Follower
+import pytest
+
+from harness.agents import Agent, Follower
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.scenario
 
 LINE_BYTES_MAX = 1024 * 1024
 
@@ -93,11 +97,11 @@ class Bulk(unittest.TestCase):
                  for part in range(5)]
         self.ok("state", "load", stdin=lines(*parts) + values(1))
         self.assertEqual(self.entries()[-1]["key"], "k000000")
-        self.assertTrue(until(lambda: any((item.get("entry") or {}).get("element_count") == 5000
-                                          for item in list(follower.items))))
+        eventually(lambda: any((item.get("entry") or {}).get("element_count") == 5000
+                               for item in list(follower.items)))
         self.assertEqual(self.agent.ask_overlay("DELETE", "/state/a?version=").status, 409)
         self.ok("state", "delete", "a")
-        self.assertTrue(until(lambda: follower.items[-1].get("entry") is None))
+        eventually(lambda: follower.items[-1].get("entry") is None)
         self.agent.kill()
         self.agent.start()
         self.assertEqual([entry["key"] for entry in self.entries()], ["k000000"])
@@ -132,7 +136,3 @@ class Bulk(unittest.TestCase):
         self.assertEqual(rows("select count(*) from members where label('rack') = ?", "7"), [[1]])
         self.assertEqual(rows("select type from state group by type having count(*) > ?", "6"),
                          [["value"]])
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -3,9 +3,9 @@
 import os
 import unittest
 
-from daemons import until
-from harness import Agent
-from state_files import change, disk_bytes, to_first_layout
+from harness.agents import Agent
+from harness.state_files import change, disk_bytes, to_first_layout
+from harness.waiting import PATIENCE, eventually
 
 
 class StateFolder(unittest.TestCase):
@@ -18,12 +18,12 @@ class StateFolder(unittest.TestCase):
     def assert_refused(self, reason: str) -> None:
         before = {file: file.read_bytes() for file in self.agent.state.glob("state.db*")}
         self.agent.launch()
-        self.assertEqual(self.agent.process.wait(20), 1)
+        self.assertEqual(self.agent.process.wait(PATIENCE), 1)
         self.assertIn(reason, self.agent.log())
         self.assertEqual({file: file.read_bytes() for file in before}, before)
 
     def assert_logged(self, text: str) -> None:
-        self.assertTrue(until(lambda: text in self.agent.log()), self.agent.log())
+        eventually(lambda: text in self.agent.log(), self.agent.log)
 
     def test_an_empty_or_missing_database_is_no_first_start(self) -> None:
         self.agent.start().kill()
@@ -93,7 +93,3 @@ class StateFolder(unittest.TestCase):
         self.assert_logged("the token is open to other users")
         for path in (self.database, self.log):
             self.assertEqual(path.stat().st_mode & 0o77, 0)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

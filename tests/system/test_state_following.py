@@ -9,9 +9,8 @@ import tempfile
 import unittest
 from collections.abc import Callable
 
-from daemons import BINARY, NO_DEATHS, Daemon, environment, until
-
-CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+from harness.daemons import BINARY, CHECKOUT, NO_DEATHS, Daemon, environment
+from harness.waiting import eventually
 
 
 class Following(unittest.TestCase):
@@ -47,19 +46,19 @@ class Following(unittest.TestCase):
         for key in ("f/a", "f/b", "f/c", "other"):
             self.ok("state", "put", key, "1")
         lines = self.start(BINARY, "state", "watch", "f/", "--present")
-        self.assertTrue(until(lambda: len(lines()) >= 3))
+        eventually(lambda: len(lines()) >= 3)
         self.daemon.stop()
         self.daemon.start()
         self.ok("state", "delete", "f/b")
-        self.assertTrue(until(lambda: len(lines()) >= 4))
+        eventually(lambda: len(lines()) >= 4)
         self.ok("leave")
         self.ok("rejoin")
         self.ok("state", "put", "f/c", "2", "--ttl", "1h")
-        self.assertTrue(until(lambda: len(lines()) >= 5))
+        eventually(lambda: len(lines()) >= 5)
         self.assertEqual([" ".join(line.split()[-2:]) for line in lines()],
                          ["f/a 1", "f/b 1", "f/c 1", "f/b deleted", "f/c 2"])
         self.ok("state", "put", "f/c", "3", "--ttl", "1s")
-        self.assertTrue(until(lambda: lines()[-1].endswith("f/c  deleted")))
+        eventually(lambda: lines()[-1].endswith("f/c  deleted"))
 
     def test_the_recipe_for_flags_works(self) -> None:
         guide = (CHECKOUT / "docs/guide/state.md").read_text()
@@ -68,10 +67,6 @@ class Following(unittest.TestCase):
         self.ok("state", "put", "flags/checkout", "new")
         lines = self.start(sys.executable, "-Buc", reading + reacting)
         expected = ["the new checkout is on", "flags/checkout is new"]
-        self.assertTrue(until(lambda: lines() == expected), lines())
+        eventually(lambda: lines() == expected, lines)
         self.ok("state", "delete", "flags/checkout")
-        self.assertTrue(until(lambda: lines()[2:] == ["flags/checkout is unset"]), lines())
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)
+        eventually(lambda: lines()[2:] == ["flags/checkout is unset"], lines)

@@ -3,18 +3,16 @@
 The tests mostly wait, so each runs in a process of its own, all at once.
 """
 
-import http.server
 import os
 import signal
-import sys
-import threading
 import time
 
-import clocks
-from daemons import NO_DEATHS, PATIENCE, SLOW_DEATHS, taken_port, until
-from harness import check, main
-from test_drains import Program, spawn
-from test_lists import Overlay, becomes, run_in_parallel
+from harness import clocks
+from harness.claims import check
+from harness.daemons import NO_DEATHS, SLOW_DEATHS, taken_port
+from harness.overlays import Overlay, events, history
+from harness.waiting import PATIENCE, becomes, eventually
+from service_programs import Program, serve_503, spawn
 
 
 def problems(host):
@@ -31,32 +29,9 @@ def all_list(hosts, *ids):
         becomes(lambda: sorted(problems(host)), sorted(ids), f"{host.name} lists {ids}")
 
 
-def history(host, query=""):
-    """Oldest first."""
-    return host.get(f"/history?{query}")["entries"][::-1]
-
-
-def events(host, query):
-    return [entry["event"] for entry in history(host, query)]
-
-
 def crash(program):
-    os.kill(int(until(program.base.with_suffix(".pid").read_text)), signal.SIGKILL)
+    os.kill(int(eventually(program.base.with_suffix(".pid").read_text)), signal.SIGKILL)
     program.runner.wait(PATIENCE)
-
-
-def serve_503(overlay):
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_error(503)
-
-        def log_message(self, *_):
-            pass
-
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    overlay.callback(server.shutdown)
-    return server.server_port
 
 
 def test_eight_hosts_in_two_zones_list_the_same_five_faults_and_the_drain_apart():
@@ -92,9 +67,10 @@ def test_eight_hosts_in_two_zones_list_the_same_five_faults_and_the_drain_apart(
             dead = listed["member:h7"]
             dead["since_ms"] = dead["details"][0]["since_ms"] = 0
             return listed, host.get("/status")["drains"]
-        check(until(lambda: compared(hosts[0])[0]["member:h7"]["consequences"] and all(
-            compared(host) == compared(hosts[0]) for host in hosts)),
-            "all hosts have the same texts and times", [compared(host) for host in hosts])
+        eventually(lambda: compared(hosts[0])[0]["member:h7"]["consequences"] and all(
+            compared(host) == compared(hosts[0]) for host in hosts),
+                   lambda: ("all hosts have the same texts and times",
+                            [compared(host) for host in hosts]))
         listed, drains = compared(hosts[6])
         check(listed["crashed:web"]["reason"] == "ended with signal 9" and
               "503" in listed["failing:shop"]["reason"], "the reasons have arrived", listed)
@@ -108,8 +84,8 @@ def test_eight_hosts_in_two_zones_list_the_same_five_faults_and_the_drain_apart(
         for name in ("h7", "web"):
             hosts[6].ask_overlay("POST", "/status/dismissals", {"problem": name})
         all_list(hosts, "failing:shop", "flapping:mail", "condition:template_failing:proxy")
-        check(until(lambda: "web" not in hosts[1].local_services()),
-              "the dismissed instance is deregistered")
+        eventually(lambda: "web" not in hosts[1].local_services(),
+                   "the dismissed instance is deregistered")
 
 
 def test_hosts_and_services_are_expected_through_a_power_cut_until_they_are_retired():
@@ -230,13 +206,6 @@ def test_times_are_right_although_the_clock_of_a_host_is_wrong():
         wrong.ok("service", "report", "web", "--status", "critical")
         all_list([one, wrong], "failing:web", "condition:clock_wrong")
         for host in (one, wrong):
-            check(until(lambda: all(abs(problem["since_ms"] / 1000 - time.time()) < 600
-                                    for problem in problems(host).values())),
-                  f"{host.name} has the true times", problems(host))
-
-
-if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        main(globals())
-    elif not run_in_parallel([name for name in list(globals()) if name.startswith("test_")]):
-        sys.exit(1)
+            eventually(lambda: all(abs(problem["since_ms"] / 1000 - time.time()) < 600
+                                   for problem in problems(host).values()),
+                       lambda: (f"{host.name} has the true times", problems(host)))

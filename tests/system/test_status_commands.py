@@ -5,11 +5,12 @@ The tests mostly wait, so each runs in a process of its own, all at once.
 
 import json
 import signal
-import sys
 
-from daemons import FAILED, NOT_FOUND, OK, SLOW_DEATHS, UNREACHABLE, taken_port, until
-from harness import KEY, agents, all_see, check, main
-from test_lists import Overlay, run_in_parallel
+from harness.agents import KEY, agents, all_see
+from harness.claims import check
+from harness.daemons import FAILED, NOT_FOUND, OK, SLOW_DEATHS, UNREACHABLE, taken_port
+from harness.overlays import Overlay
+from harness.waiting import eventually
 
 PROBLEMS = 6
 OUTPUT = ("HTTP 503 Service Unavailable: the pool is exhausted, and none of its 20 connections "
@@ -24,7 +25,7 @@ def says(host, command, *parts):
         last[:] = host.run(*command.split())
         return all(part in " ".join(last[1].split()) for part in parts)
 
-    check(until(has_parts), f"'{command}' on {host.name} says {parts}", *last)
+    eventually(has_parts, (f"'{command}' on {host.name} says {parts}", *last))
     return last[0], last[1]
 
 
@@ -46,7 +47,7 @@ def test_another_host_says_why_an_instance_fails_or_is_drained():
         code, _ = says(one, "status", "All is well", "drained: worker on", "new disk")
         check(code == OK, "a drain is no problem")
         one.ok("service", "drain", "--reason", "new kernel")
-        until(lambda: "host_in_maintenance" in one.conditions())
+        eventually(lambda: "host_in_maintenance" in one.conditions())
         code, out = says(one, "status", f"drained: all of {one.name}", "new kernel")
         check(code == OK, "nor is the drain of this host, which is a condition", out)
         says(one, "service show worker", "drained: new disk")
@@ -55,7 +56,7 @@ def test_another_host_says_why_an_instance_fails_or_is_drained():
         two.ok("service", "report", "web", "--status", "critical", "--output", OUTPUT)
         code, _ = says(one, "status", "1 problem in demo", "HTTP 503", "since: 20", "cure:")
         check(code == PROBLEMS, "a problem has its own exit code", code)
-        until(lambda: "service_failing" in two.conditions())
+        eventually(lambda: "service_failing" in two.conditions())
         says(two, "status", "1 problem in demo")
         whole = " ".join(OUTPUT.replace("\x1b", "\\x1b").split())
         says(one, "service show web", whole)
@@ -105,7 +106,7 @@ def test_a_death_is_a_problem_until_it_is_dismissed_and_stays_in_the_history():
 def shut_down(host):
     """As the packaged unit does when the machine shuts down."""
     host.process.send_signal(signal.SIGPWR)
-    check(until(lambda: "the machine shuts down" in host.log()), f"{host.name} shuts down")
+    eventually(lambda: "the machine shuts down" in host.log(), f"{host.name} shuts down")
     host.stop()
 
 
@@ -120,7 +121,7 @@ def test_a_host_that_was_in_use_is_missed_after_a_shutdown_and_its_maintenance()
             def missed():
                 return sorted(detail["host"] for each in one.get("/status")["problems"]
                               if each["kind"] == "member_dead" for detail in each["details"])
-            check(until(lambda: missed() == names), what, missed())
+            eventually(lambda: missed() == names, lambda: (what, missed()))
 
         for host in (left, planned, late, ended, auto):
             host.register("web", 8000)
@@ -161,7 +162,7 @@ def test_planned_work_has_no_critical_alert_until_its_end():
             def ids():
                 report = json.loads(one.run("status", "--json")[1])
                 return [each["id"] for each in report["overlays"][0]["alerts"]]
-            check(until(lambda: ids() == expected), what, ids())
+            eventually(lambda: ids() == expected, lambda: (what, ids()))
 
         two.register("db", 5432, "--needs", 1)
         two.register("thumbnails", 8000, "--ttl", "1h", "--optional")
@@ -187,8 +188,8 @@ def test_readiness_says_which_overlay_waits_for_members():
         answer = alone.ask("GET", "/v1/ready", token="none")
         check(answer.status == 503 and "wait_for" in answer.text and "demo" not in answer.text,
               "without a token it says why, and names no overlay", answer.text)
-        check(until(lambda: "'demo' waits for members" in alone.ask("GET", "/v1/ready").text),
-              "with a token it names the overlay")
+        eventually(lambda: "'demo' waits for members" in alone.ask("GET", "/v1/ready").text,
+                   "with a token it names the overlay")
         says(alone, "info", "not ready because", "wait_for")
         check(alone.run("status")[0] == PROBLEMS, "status does not say that all is well")
 
@@ -240,10 +241,3 @@ def test_logins_survive_a_restart_unless_they_have_ended():
         host.start()
         check(statuses(kept, child) == [401, 401], "a new first token ends the logins of the old")
         check(host.ok("lab", "--print").strip().endswith("&to=/lab"), "a link has its target")
-
-
-if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        main(globals())
-    elif not run_in_parallel([name for name in list(globals()) if name.startswith("test_")]):
-        sys.exit(1)

@@ -6,7 +6,12 @@ import select
 import subprocess
 import unittest
 
-from daemons import BINARY, NO_DEATHS, Daemon, environment, until
+import pytest
+
+from harness.daemons import BINARY, NO_DEATHS, Daemon, environment
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.sanitized
 
 
 class Subscribers(unittest.TestCase):
@@ -15,11 +20,11 @@ class Subscribers(unittest.TestCase):
         self.publisher = self.start("--name", "publisher", "--overlay", "demo", "--bind",
                                     "127.0.0.1:0", *NO_DEATHS, "--subscriber-topic",
                                     "metrics.>")
-        token = self.ok(self.publisher.run("invite")).strip()
+        token = self.publisher.ok("invite").strip()
         self.readers = [self.join(f"reader{n}", token) for n in (1, 2)]
         self.other = self.join("other", token)
         for daemon in (self.publisher, *self.readers, self.other):
-            self.assertTrue(until(lambda d=daemon: self.overlay(d)["members_alive"] == 4))
+            eventually(lambda d=daemon: self.overlay(d)["members_alive"] == 4)
 
     def start(self, *arguments):
         daemon = Daemon(*arguments)
@@ -30,13 +35,8 @@ class Subscribers(unittest.TestCase):
         return self.start("--name", name, "--join", token, "--bind", "127.0.0.1:0",
                           *NO_DEATHS)
 
-    def ok(self, result):
-        code, out, err = result
-        self.assertEqual(code, 0, err)
-        return out
-
     def overlay(self, daemon):
-        return json.loads(self.ok(daemon.run("overlay", "show", "demo", "--json")))
+        return json.loads(daemon.ok("overlay", "show", "demo", "--json"))
 
     def subscribe(self, daemon, *arguments):
         process = subprocess.Popen(
@@ -59,18 +59,18 @@ class Subscribers(unittest.TestCase):
 
     def probe_reaches(self, readers):
         """A newcomer to a channel may miss older events, but none after the first that it gets."""
-        self.ok(self.publisher.run("publish", "metrics.cpu.probe", "probe"))
+        self.publisher.ok("publish", "metrics.cpu.probe", "probe")
         return all(select.select([reader.stdout], [], [], 0.1)[0] for reader in readers)
 
     def test_only_daemons_with_a_reader_get_marked_events(self):
         readers = [self.subscribe(daemon, "--give-up", "120", "metrics.cpu.*")
                    for daemon in self.readers]
-        self.assertTrue(until(lambda: self.interest_known(("reader1", "reader2"))))
+        eventually(lambda: self.interest_known(("reader1", "reader2")))
         self.assertEqual(self.overlay(self.publisher)["subscriber_topics"], ["metrics.>"])
-        self.assertTrue(until(lambda: self.probe_reaches(readers)))
+        eventually(lambda: self.probe_reaches(readers))
         before = self.overlay(self.other)["counters"]["events_delivered_total"]
         for number in range(20):
-            out = self.ok(self.publisher.run("publish", "metrics.cpu.a", str(number), "--json"))
+            out = self.publisher.ok("publish", "metrics.cpu.a", str(number), "--json")
             receipt = json.loads(out)
             self.assertGreater(receipt["channel"], 0)
             self.assertTrue(receipt["id"].endswith(f"-{receipt['channel']}"))
@@ -80,9 +80,9 @@ class Subscribers(unittest.TestCase):
             self.assertEqual(list(itertools.islice(after_probes, 20)),
                              [str(number) for number in range(20)])
         # The other daemon gets what is for all, and nothing of what is not.
-        self.ok(self.publisher.run("publish", "news", "for all"))
-        self.assertTrue(until(
-            lambda: self.overlay(self.other)["counters"]["events_delivered_total"] == before + 1))
+        self.publisher.ok("publish", "news", "for all")
+        eventually(
+            lambda: self.overlay(self.other)["counters"]["events_delivered_total"] == before + 1)
         self.assertEqual(self.overlay(self.other)["counters"]["channels"], 0)
         self.assertEqual(
             self.overlay(self.other)["counters"]["channel_sections_dropped_total"], 0)
@@ -97,7 +97,3 @@ class Subscribers(unittest.TestCase):
         code, _, err = self.publisher.run("record", "set", "gv.interest", ">")
         self.assertNotEqual(code, 0)
         self.assertIn("reserved for the daemon", err)
-
-
-if __name__ == "__main__":
-    unittest.main()

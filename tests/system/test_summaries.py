@@ -5,7 +5,12 @@ import pathlib
 import tempfile
 import unittest
 
-from daemons import FAILED, SLOW_DEATHS, Daemon, run, until
+import pytest
+
+from harness.daemons import FAILED, SLOW_DEATHS, Daemon, run
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.sanitized
 
 REGIONS = {"a": "eu", "b": "eu", "c": "us", "d": "us", "e": "us"}
 LOAD = "select sum(record_number('load')) as load from members"
@@ -43,8 +48,8 @@ class Summaries(unittest.TestCase):
 
     def expect(self, statement, rows, names=None):
         for name in names or self.all:
-            self.assertTrue(until(lambda n=name: self.rows(n, statement) == rows),
-                            f"{name}: {self.rows(name, statement)}")
+            eventually(lambda n=name: self.rows(n, statement) == rows,
+                       lambda: f"{name}: {self.rows(name, statement)}")
 
     def define(self, name, statement, daemon="c"):
         return self.all[daemon].run("summary", "define", name, statement, "--operator-key",
@@ -63,8 +68,8 @@ class Summaries(unittest.TestCase):
         # An aggregate over zones follows them.
         self.ok(self.all["a"].run("aggregate", "set", "regions", "--sql",
                                   "select sum(members) n from zones where level = 1"))
-        self.assertTrue(until(lambda: json.loads(self.all["e"].run(
-            "aggregate", "get", "regions", "--json")[1] or "{}").get("rows") == [[5]]))
+        eventually(lambda: json.loads(self.all["e"].run(
+            "aggregate", "get", "regions", "--json")[1] or "{}").get("rows") == [[5]])
         # A value changes, and one of the hosts dies.
         self.ok(self.all["a"].run("summary", "set", "load", "7"))
         self.expect(TOP, [["eu", 2, 8.5], ["us", 3, 10.5]])
@@ -103,7 +108,3 @@ class Summaries(unittest.TestCase):
                    "select count(*) as load from n, members")
         code, _, err = self.define("endless", endless, "a")
         self.assertEqual(code, FAILED, err)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -3,11 +3,14 @@
 import json
 import subprocess
 import time
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from daemons import SLOW_DEATHS, Daemon
-from networks import NetworkTest
+import pytest
+
+from harness.daemons import SLOW_DEATHS, Daemon
+from harness.networks import NetworkTest
+
+pytestmark = pytest.mark.scenario
 
 
 class ThinUplink(NetworkTest):
@@ -53,7 +56,3 @@ class ThinUplink(NetworkTest):
         for size, count in ((4096, 400), (256_000, 2), (128, 2000)):
             self.assertLess(max(self.flood(daemons, size, count)), 200, size)
         self.assertEqual(self.total(daemons, "deaths"), 0)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

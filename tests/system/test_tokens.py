@@ -1,14 +1,13 @@
 """Limited tokens and the log of changes, on a real daemon."""
 
-import unittest
-
-from discovery import PATIENCE, Case, Request
+from harness.discovery import Case, Request
+from harness.waiting import becomes
 
 
 class Tokens(Case):
     def setUp(self) -> None:
         self.one = self.start("one", "--consul-bind", "127.0.0.1:0")
-        self.token = self.ok(self.one, "token", "create", "web", "--scope", "publish", "--service",
+        self.token = self.one.ok("token", "create", "web", "--scope", "publish", "--service",
                              "web", "--key-prefix", "web/", "--topic", "web.>").strip()
 
     def native(self, method: str, path: str, body: object = None) -> int:
@@ -19,24 +18,20 @@ class Tokens(Case):
 
     def test_the_limits_of_a_token_survive_a_restart(self) -> None:
         self.one.stop()
-        self.one.start(PATIENCE)
-        self.assertRegex(self.ok(self.one, "token", "list"), r"publish +\* +web +web/ +web\.>")
-        self.becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "1"}), 200)
+        self.one.start()
+        self.assertRegex(self.one.ok("token", "list"), r"publish +\* +web +web/ +web\.>")
+        becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "1"}), 200)
         self.assertEqual(self.native("DELETE", "/state/config%2Fdb%2Furl"), 403)
         self.assertEqual(self.native("POST", "/events", {"topic": "db.up", "payload": ""}), 403)
         self.assertEqual(self.consul("DELETE", "kv/?recurse"), 403)
 
     def test_the_log_names_who_changed_what(self) -> None:
-        self.becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "hunter2"}), 200)
+        becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "hunter2"}), 200)
         self.assertEqual(self.native("DELETE", "/state/web%2Fa"), 204)
         self.assertEqual(self.consul("DELETE", "kv/web/?recurse"), 200)
-        self.becomes(lambda: 'audit: consul DELETE "kv/web/"' in self.one.log(), True)
+        becomes(lambda: 'audit: consul DELETE "kv/web/"' in self.one.log(), True)
         log = self.one.log()
         self.assertRegex(log, 'audit: createToken name="web" .* by token "root"')
         self.assertRegex(log, r'key="web/a" by token "web" \(\w{16}\) from 127\.0\.0\.1')
         for secret in (self.token, "hunter2"):
             self.assertNotIn(secret, log)
-
-
-if __name__ == "__main__":
-    unittest.main()

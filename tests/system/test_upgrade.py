@@ -10,9 +10,15 @@ import tempfile
 import threading
 from pathlib import Path
 
-from daemons import run
-from harness import BINARY, KEY, Follower, all_see, check, end, free_port, main, wait_until
-from test_mixture import RELEASE_WITHOUT_SERVICES, Member, Release, with_each_release
+import pytest
+
+from harness.agents import KEY, Follower, all_see, end
+from harness.claims import check
+from harness.daemons import BINARY, free_port, run
+from harness.waiting import eventually
+from releases import RELEASE_WITHOUT_SERVICES, Member, Release, with_each_release
+
+pytestmark = pytest.mark.alone
 
 RELEASES_WITHOUT_ADMISSION = ("eab10b4", "3e04c9e", "8ca5e595")
 # Right after its start, its HTTP API lists only the instances of the hosts that it has met.
@@ -47,7 +53,7 @@ class Host:
 
     def await_traffic(self) -> None:
         enough = len(self.accepted) + 40
-        wait_until(lambda: len(self.accepted) > enough, 30, "it publishes again")
+        eventually(lambda: len(self.accepted) > enough, "it publishes again", seconds=30)
 
     def change_to(self, program: str) -> None:
         with self.is_up:
@@ -55,7 +61,8 @@ class Host:
             self.member.program = program
             self.start()
             if self.release == (RELEASE_WITH_EARLY_LISTS, program):
-                wait_until(lambda: self.count_instances() == 5, 30, "it lists all instances")
+                eventually(lambda: self.count_instances() == 5, "it lists all instances",
+                           seconds=30)
 
     def received(self) -> set[str]:
         return {payload for follower in self.followers for payload in follower.payloads()}
@@ -82,8 +89,8 @@ def switch_admission(hosts: list[Host], key: Path) -> None:
     first.ok("admit", "*", "--role", "web", "--operator-key", key)
     for mode, host in zip(("report", "enforce", "off"), hosts[1:]):
         first.ok("admission", mode, "--operator-key", key)
-        wait_until(lambda: all(f"mode: {mode}" in each.member.ok("admission") for each in hosts),
-                   30, f"all have the mode {mode}")
+        eventually(lambda: all(f"mode: {mode}" in each.member.ok("admission") for each in hosts),
+                   f"all have the mode {mode}", seconds=30)
         host.change_to(BINARY)
         host.await_traffic()
 
@@ -110,7 +117,8 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
         serving = [] if release.commit == RELEASE_WITHOUT_SERVICES else hosts
         for host in serving:
             host.member.ask_overlay("PUT", "/services/web", {"port": web.getsockname()[1]})
-        wait_until(lambda: all(host.count_instances() == 5 for host in serving), 30, "all list web")
+        eventually(lambda: all(host.count_instances() == 5 for host in serving), "all list web",
+                   seconds=30)
         is_over = threading.Event()
         with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
             publishers = [pool.submit(host.publish_until, is_over, len(serving)) for host in hosts]
@@ -125,9 +133,10 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
         accepted = {payload for host in hosts for payload in host.accepted}
         for host in hosts:
             name, entry = host.member.name, host.member.entry
-            wait_until(lambda: host.received() == accepted, 60, f"{name} has all events")
-            wait_until(lambda: entry("steps")["count"] == 10 and
-                       all(entry(f"step-{step}") for step in range(10)), 30, "the map is whole")
+            eventually(lambda: host.received() == accepted, f"{name} has all events")
+            eventually(lambda: entry("steps")["count"] == 10 and
+                       all(entry(f"step-{step}") for step in range(10)), "the map is whole",
+                       seconds=30)
             kinds = {item.get("kind", item["type"]) for one in host.followers for item in one.items}
             check("left" in kinds and not kinds & {"died", "gap"},
                   f"{name} has all {len(accepted)} events, and reported no death and no gap", kinds)
@@ -153,9 +162,6 @@ def test_a_seed_lists_the_old_daemon_that_it_refuses(release: Release) -> None:
         seed.ok("admit", "*", "--operator-key", key)
         seed.ok("admission", "enforce", "--operator-key", key)
         old.start()
-        wait_until(lambda: "older than 0.4.0" in seed.ok("admission"), 30, "the seed says why")
+        eventually(lambda: "older than 0.4.0" in seed.ok("admission"), "the seed says why",
+                   seconds=30)
         check(seed.status_of("old") is None, "the old daemon is no member")
-
-
-if __name__ == "__main__":
-    main(globals())

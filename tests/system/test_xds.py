@@ -15,12 +15,17 @@ import sys
 import threading
 import time
 
-from daemons import (BINARY, FAILED, NO_DEATHS, OK, PATIENCE, SLOW_DEATHS, TIMED_OUT,
-                     end_with_parent, environment, until)
-from harness import TIMED, Failed, check, main, tell
-from test_clients import BUILT, ONE, SOURCES, THREE, TWO, enter_namespace
-from test_lists import Overlay, all_see, becomes
-from test_nearest import stopped
+import pytest
+
+from harness.agents import all_see
+from harness.claims import TIMED, check, tell
+from harness.daemons import (BINARY, FAILED, NO_DEATHS, OK, SLOW_DEATHS, TIMED_OUT, end_with_parent,
+                             environment)
+from harness.discovery import ADD_ADDRESSES, BUILT, ONE, SOURCES, THREE, TWO
+from harness.overlays import Overlay, stopped
+from harness.waiting import PATIENCE, becomes, eventually
+
+pytestmark = pytest.mark.isolated(ADD_ADDRESSES)
 
 WITH_ALL = os.environ.get("GRAPEVINE_CLIENTS") == "all"
 CALLERS = {
@@ -61,8 +66,7 @@ def start_server(overlay, port):
     def is_listening():
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
-    if not until(is_listening):
-        raise Failed(f"no server on {port}; run tests/clients/build.sh grpc-python")
+    eventually(is_listening, f"no server on {port}; run tests/clients/build.sh grpc-python")
     return server
 
 
@@ -101,7 +105,8 @@ class Caller(threading.Thread):
         def has_all():
             numbers = [call[0] for call in self.since(time_s)]
             return numbers[-1] - numbers[0] + 1 == len(numbers)
-        failures = until(has_all) and [call for call in self.since(time_s) if "!" in call[2]]
+        eventually(has_all)
+        failures = [call for call in self.since(time_s) if "!" in call[2]]
         check(failures == [], f"none of {len(self.since(time_s))} calls has failed {claim}",
               failures)
 
@@ -117,7 +122,7 @@ def add_instance(overlay, caller, host, port, *flags):
     server = start_server(overlay, port)
     begun = time.time()
     host.register("web", port, "--id", f"web-{port}", *flags)
-    starts = until(lambda: [start for _, start, who in caller.since(0) if who == str(port)])
+    starts = eventually(lambda: [start for _, start, who in caller.since(0) if who == str(port)])
     check(starts, f"the new instance {port} is used")
     return server, starts[0] - begun
 
@@ -146,8 +151,9 @@ def register_unfit(overlay, caller, home, host):
              "link-local": (80, "--address", "fe80::1")}
     for name, flags in unfit.items():
         host.register("web", *flags, "--id", name)
-    check(until(lambda: "(and 3 more)" in text_of(home, "xds_instance_unfit")),
-          "a condition counts the unfit instances", text_of(home, "xds_instance_unfit"))
+    eventually(lambda: "(and 3 more)" in text_of(home, "xds_instance_unfit"),
+               lambda: ("a condition counts the unfit instances",
+                        text_of(home, "xds_instance_unfit")))
     add_instance(overlay, caller, host, 7020, "--weight", 65535)
     caller.uses([7020], "the greatest weight takes nearly all calls")
     for name in (*unfit, "web-7020"):
@@ -162,7 +168,8 @@ def follow_a_service(language):
         home = overlay.add("home", "--xds-bind")
         one, two, three = (overlay.add(name) for name in ("one", "two", "three"))
         caller = Caller(overlay, home, language)
-        check(until(lambda: caller.calls) and "DEADLINE" not in str(caller.calls.copy()).upper(),
+        eventually(lambda: caller.calls)
+        check("DEADLINE" not in str(caller.calls.copy()).upper(),
               f"{language}: a call without an instance does not wait for its deadline")
         ports = deploy(overlay, caller, [one, two])
         register_unfit(overlay, caller, home, one)
@@ -205,8 +212,8 @@ def test_real_clients_go_through_outages():
         end = time.time() + (150 if WITH_ALL else 2)
         while not all(caller.since(end) for caller in callers.values()):
             soon = time.time() + 1
-            if not until(lambda: all(each.since(soon) for each in callers.values())):
-                raise Failed("a client makes no calls")
+            eventually(lambda: all(each.since(soon) for each in callers.values()),
+                       "a client makes no calls")
 
     def all_use(ports, claim, without_failure_since=None):
         for language, caller in callers.items():
@@ -272,8 +279,8 @@ def test_one_process_uses_many_names_and_a_wrong_one_is_in_the_status():
                         "wbe", *names, stdout=subprocess.PIPE)
         answers = client.stdout.readline().split()
         check(answers == ["7001"] * len(names), "each name is answered", answers)
-        check(until(lambda: "no such service is registered" in home.run("status")[1]),
-              "status shows the wrong name", home.run("status"))
+        eventually(lambda: "no such service is registered" in home.run("status")[1],
+                   lambda: ("status shows the wrong name", home.run("status")))
 
 
 # -- A client that does only what the test says --
@@ -359,14 +366,14 @@ def test_a_drain_waits_for_the_acknowledgement_and_a_rejection_is_a_condition():
         client = overlay.enter_context(Subscriber(home))
         check(ONE.encode() in client.last, "the client has the instance")
         client.answer()
-        check(until(lambda: "xDS client probe" in other.ok("service", "readers", "web")),
-              "the other host lists it as a reader")
+        eventually(lambda: "xDS client probe" in other.ok("service", "readers", "web"),
+                   "the other host lists it as a reader")
 
         def drain(wait):
             code, out, err = other.run("service", "drain", "web", "--for", wait)
             return code, " ".join((out + err).split())
         named = "xDS client probe on home (it has not acknowledged the list)"
-        check(until(lambda: named in drain("1s")[1]) and drain("1s")[0] == TIMED_OUT,
+        check(eventually(lambda: named in drain("1s")[1]) and drain("1s")[0] == TIMED_OUT,
               "a drain names the client that does not answer", drain("1s"))
         check(ONE.encode() not in client.receive(), "it was sent a list without the instance")
         client.answer()
@@ -375,8 +382,8 @@ def test_a_drain_waits_for_the_acknowledgement_and_a_rejection_is_a_condition():
         other.ok("service", "restore", "web")
         client.receive()
         client.answer(b"no locality")
-        check(until(lambda: "it says: no locality" in text_of(home, "xds_update_rejected")),
-              "a rejection is a condition with the text of the client")
+        eventually(lambda: "it says: no locality" in text_of(home, "xds_update_rejected"),
+                   "a rejection is a condition with the text of the client")
         check(home.metrics()["grapevine_xds_rejected_total"] == 1, "it is counted")
         client.close()
         becomes(lambda: text_of(home, "xds_update_rejected"), "", "it ends with the client")
@@ -395,7 +402,7 @@ def test_access_overlays_and_the_limit_of_connections():
         for name, address in (("web", TWO), ("web.service.prod", THREE)):
             client = overlay.enter_context(Subscriber(home, name, ONE))
             check(address.encode() in client.last, f"{name} is the instance of its overlay")
-        check(not is_served(home, ONE) and until(lambda: text_of(home, "xds_limit_reached")),
+        check(not is_served(home, ONE) and eventually(lambda: text_of(home, "xds_limit_reached")),
               "a third client is refused, and a condition says so")
 
 
@@ -440,8 +447,3 @@ def test_a_thousand_idle_clients_need_less_than_30_mb():
         home.ok("service", "wait", "web", "--readers")
         grown = home.resident_bytes() - before
         check(grown < 30e6, f"they have confirmed it, and need {grown / 1e6:.1f} MB")
-
-
-if __name__ == "__main__":
-    enter_namespace()
-    main(globals())

@@ -12,7 +12,8 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-from daemons import PATIENCE, Daemon
+from harness.daemons import Daemon
+from harness.waiting import PATIENCE
 
 FILES = pathlib.Path(__file__).resolve().parent
 BUILT = FILES.parents[2] / "build/clients"

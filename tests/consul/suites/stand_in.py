@@ -4,8 +4,9 @@ import json
 import urllib.request
 from collections.abc import Iterator
 
-import pytest  # type: ignore[import]
-from daemons import Daemon
+import pytest
+
+from harness.daemons import Daemon
 
 # Some of the tests check this port, because it is the one inside the container.
 PORT = 8500

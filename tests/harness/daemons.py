@@ -8,14 +8,13 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
 
-BINARY = os.environ.get("GRAPEVINE_BINARY", "build/dev/grapevine")
+from harness.waiting import PATIENCE, Failed, eventually
+
+CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+BINARY = os.path.abspath(os.environ.get("GRAPEVINE_BINARY", CHECKOUT / "build/dev/grapevine"))
 
 OK, FAILED, USAGE, UNREACHABLE, NOT_FOUND, TIMED_OUT = range(6)
-
-# Seconds to wait for something that must happen. Only a failing test waits this long.
-PATIENCE = 60
 
 
 def tolerating(pause):
@@ -45,11 +44,11 @@ def environment(**more):
 
 
 def end_with_parent():
-    """In the child: the kernel ends it when the test is gone, even by a SIGKILL of ctest's."""
+    """In the child: the kernel ends it when the test is gone, even by a SIGKILL."""
     ctypes.CDLL(None).prctl(1, signal.SIGKILL, 0, 0, 0)  # PR_SET_PDEATHSIG
 
 
-def run(*arguments, stdin="", timeout=60, prefix=(), **more):
+def run(*arguments, stdin="", timeout=PATIENCE, prefix=(), program=None, **more):
     """Runs grapevine to its end: returns exit code, standard output and standard error.
 
     `prefix` is a command that runs another, such as nsenter.
@@ -57,20 +56,10 @@ def run(*arguments, stdin="", timeout=60, prefix=(), **more):
     if not prefix:
         # `service show` looks up a name, which must not reach the name server of this machine.
         more.setdefault("RES_OPTIONS", "attempts:0")
-    done = subprocess.run([*prefix, BINARY, *map(str, arguments)], input=stdin, text=True,
-                          capture_output=True, timeout=timeout, env=environment(**more),
+    done = subprocess.run([*prefix, program or BINARY, *map(str, arguments)], input=stdin,
+                          text=True, capture_output=True, timeout=timeout, env=environment(**more),
                           check=False)
     return done.returncode, done.stdout, done.stderr
-
-
-def until(condition, patience=PATIENCE):
-    """Waits for what must become true; returns what it was, true or not."""
-    end = time.monotonic() + patience
-    while True:
-        result = condition()
-        if result or time.monotonic() > end:
-            return result
-        time.sleep(0.02)
 
 
 class Daemon:
@@ -78,6 +67,7 @@ class Daemon:
 
     def __init__(self, *arguments, folder=None, prefix=()):
         self.prefix = list(prefix)
+        self.program = BINARY
         self._temporary = None if folder else tempfile.TemporaryDirectory(prefix="gv-system-")
         self.folder = pathlib.Path(folder or self._temporary.name)
         self.state = self.folder / "state"
@@ -90,6 +80,8 @@ class Daemon:
 
     def launch(self):
         """Starts it, and does not wait until it is ready."""
+        if not pathlib.Path(self.program).is_file():
+            raise Failed(f"no program {self.program}: build it, or name it in GRAPEVINE_BINARY")
         (self.state / "run.json").unlink(missing_ok=True)
         config = self.folder / "grapevine.toml"
         if not config.exists():
@@ -97,26 +89,25 @@ class Daemon:
         log = open(self.log_descriptor or self.folder / "log", "ab",
                    closefd=self.log_descriptor is None)
         self.process = subprocess.Popen(
-            [*self.prefix, BINARY, "agent", "--config", str(config), "--state", str(self.state),
+            [*self.prefix, self.program, "agent", "--config", config, "--state", self.state,
              "--http-bind", self.http_bind, *self.arguments],
             stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             env=environment(**self.variables),
             preexec_fn=end_with_parent)
         log.close()
 
-    def start(self, patience=PATIENCE):
+    def start(self):
         self.launch()
-        until = time.monotonic() + patience
-        while time.monotonic() < until:
+
+        def run_file():
             if self.process.poll() is not None:
-                raise AssertionError(f"the daemon ended with {self.process.returncode}: "
-                                     f"{self.log()}")
+                raise Failed(f"the daemon ended with {self.process.returncode}: {self.log()}")
             try:
-                self.run_file = json.loads((self.state / "run.json").read_text())
-                return self
+                return json.loads((self.state / "run.json").read_text())
             except (FileNotFoundError, json.JSONDecodeError):
-                time.sleep(0.02)
-        raise AssertionError(f"the daemon was not ready in {patience} s: {self.log()}")
+                return None
+        self.run_file = eventually(run_file, lambda: f"the daemon is ready: {self.log()}")
+        return self
 
     def log(self):
         return (self.folder / "log").read_text(errors="replace")
@@ -129,6 +120,17 @@ class Daemon:
         """A command of grapevine to this daemon."""
         return run(*arguments, "--url", self.url, "--token-file", self.state / "token",
                    prefix=self.prefix, **more)
+
+    def ok(self, *arguments, **more):
+        """The output of a command that must succeed."""
+        code, out, err = self.run(*arguments, **more)
+        if code != OK:
+            raise Failed(f"grapevine {' '.join(map(str, arguments))}: {err}")
+        return out
+
+    def restart(self):
+        self.stop()
+        self.start()
 
     def stop(self, number=signal.SIGTERM, patience=PATIENCE):
         if self.process is None or self.process.poll() is not None:
@@ -162,3 +164,9 @@ def taken_port(kind=socket.SOCK_DGRAM):
     if kind == socket.SOCK_STREAM:
         taken.listen()
     return taken, taken.getsockname()[1]
+
+
+def free_port(kind=socket.SOCK_DGRAM, host="127.0.0.1"):
+    with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, kind) as probe:
+        probe.bind((host, 0))
+        return probe.getsockname()[1]

@@ -7,12 +7,10 @@ is indented by four spaces is `sh`.
 
 import dataclasses
 import functools
-import pathlib
 import re
 import subprocess
 import textwrap
 
-CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
 KINDS = ("sh", "toml", "json", "output", "text")
 
 _FENCE = re.compile(r"^( *)```(\S*)$")

@@ -7,10 +7,15 @@ import subprocess
 import threading
 import unittest
 
-from daemons import until
-from harness import Agent
+from harness.agents import Agent
+from harness.daemons import CHECKOUT
+from harness.waiting import PATIENCE, becomes
 
-PATIENCE = 60
+UPSTREAM, UNBOUND, DNSMASQ = "127.0.0.1", "127.0.0.2", "127.0.0.3"
+SOURCES = CHECKOUT / "tests/clients"
+BUILT = CHECKOUT / "build/clients"
+ONE, TWO, THREE = "192.0.2.1", "192.0.2.2", "192.0.2.3"
+ADD_ADDRESSES = "for last in 1 2 3 4; do ip address add 192.0.2.$last/32 dev lo; done"
 
 
 class Application(http.server.BaseHTTPRequestHandler):
@@ -54,19 +59,14 @@ def dig(daemon, *arguments):
 class Case(unittest.TestCase):
     def start(self, name, *arguments, bind="127.0.0.1:0", beside=None):
         """A daemon in a new overlay, or in that of another daemon."""
-        overlay = ["--join", self.ok(beside, "invite").strip()] if beside else ["--overlay", "demo"]
+        overlay = ["--join", beside.ok("invite").strip()] if beside else ["--overlay", "demo"]
         # With the most patient profile, a loaded machine causes no false deaths.
         daemon = Agent("--name", name, "--bind", bind, "--profile", "wan", *overlay, *arguments)
         self.addCleanup(daemon.__exit__)
-        daemon.start(PATIENCE)
+        daemon.start()
         if beside:  # Until it has joined, it refuses lookups.
-            self.becomes(lambda: daemon.ask_overlay("GET", "/services").status, 200)
+            becomes(lambda: daemon.ask_overlay("GET", "/services").status, 200)
         return daemon
-
-    def ok(self, daemon, *arguments, **more):
-        code, out, err = daemon.run(*arguments, **more)
-        self.assertEqual(code, 0, err)
-        return out
 
     def serve(self, host="127.0.0.1", documents=None):
         server = http.server.ThreadingHTTPServer((host, 0), Application)
@@ -76,6 +76,11 @@ class Case(unittest.TestCase):
         self.addCleanup(server.shutdown)
         return server
 
-    def becomes(self, look, wanted):
-        if not until(lambda: look() == wanted, PATIENCE):
-            self.assertEqual(look(), wanted)
+
+def ask(resolver, *question):
+    return subprocess.run(["dig", "-r", f"@{resolver}", "+tries=1", "+time=1", *question],
+                          text=True, capture_output=True, check=False).stdout
+
+
+def short(resolver, *question):
+    return ask(resolver, "+short", *question).strip()

@@ -4,15 +4,19 @@ They live in processes that the test starts, and are gone when those are. It tak
 """
 
 import contextlib
+import ctypes
+import functools
 import json
 import os
 import shutil
 import subprocess
-import time
 import unittest
 
-from daemons import PATIENCE, Daemon, end_with_parent, until
-from harness import KEY
+from harness.agents import KEY
+from harness.daemons import Daemon, end_with_parent
+from harness.waiting import becomes, eventually
+
+CLONE_FS, CLONE_NEWNS, CLONE_NEWNET = 0x200, 0x20000, 0x40000000
 
 
 class Namespace:
@@ -22,11 +26,9 @@ class Namespace:
         self.holder = subprocess.Popen(["unshare", "--net", "sleep", "infinity"],
                                        stdin=subprocess.DEVNULL, preexec_fn=end_with_parent)
         ours = os.readlink("/proc/self/ns/net")
-        until = time.monotonic() + PATIENCE
-        while self.link() in (ours, None):
-            if self.holder.poll() is not None or time.monotonic() > until:
-                raise RuntimeError("unshare made no network namespace")
-            time.sleep(0.01)
+        eventually(lambda: self.link() not in (ours, None) or self.holder.poll() is not None)
+        if self.holder.poll() is not None:
+            raise RuntimeError("unshare made no network namespace")
         self.enter = ["nsenter", f"--net=/proc/{self.pid}/ns/net"]
         self.ip("link", "set", "lo", "up")
 
@@ -76,6 +78,32 @@ class Network(Namespace):
         host.ip("link", "set", card, "up")
 
 
+@contextlib.contextmanager
+def isolated(script=""):
+    """Gives this thread, and what it starts, mounts of its own and a network with only loopback.
+
+    A test can then use the usual ports and folders. The shell script prepares them.
+    """
+    def call(function, *arguments):
+        if function(*arguments) != 0:
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), function.__name__)
+
+    libc, folder = ctypes.CDLL(None, use_errno=True), os.getcwd()
+    with open("/proc/thread-self/ns/net") as network, open("/proc/thread-self/ns/mnt") as mounts:
+        call(libc.unshare, CLONE_NEWNET | CLONE_NEWNS)
+        try:
+            subprocess.run(["sh", "-ec", f"mount --make-rprivate /; ip link set lo up; {script}"],
+                           check=True)
+            yield
+        finally:
+            # The kernel moves no thread that shares its root folder with another one.
+            call(libc.unshare, CLONE_FS)
+            call(libc.setns, network.fileno(), CLONE_NEWNET)
+            call(libc.setns, mounts.fileno(), CLONE_NEWNS)
+            os.chdir(folder)
+
+
+@functools.cache
 def why_not():
     """Why this cannot be tested here; empty if it can."""
     if os.geteuid() != 0:
@@ -129,14 +157,10 @@ class NetworkTest(unittest.TestCase):
     def conditions(self, daemon):
         return {one["name"]: one["text"] for one in self.ask(daemon, "info")["conditions"]}
 
-    def becomes(self, value, expected):
-        if not until(lambda: value() == expected):
-            self.assertEqual(value(), expected)
-
     def all_see(self, *daemons):
         for daemon in daemons:
-            self.becomes(lambda: set(self.members(daemon, "--status", "alive")),
-                         {one.name for one in daemons})
+            becomes(lambda: set(self.members(daemon, "--status", "alive")),
+                    {one.name for one in daemons})
 
     def logs(self, daemon, text):
-        self.assertTrue(until(lambda: text in daemon.log()), f"no {text!r} in {daemon.log()}")
+        eventually(lambda: text in daemon.log(), lambda: f"no {text!r} in {daemon.log()}")

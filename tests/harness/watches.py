@@ -1,4 +1,7 @@
-"""Clients that follow lists of instances, and keep them while their daemon is away."""
+"""Clients that follow lists of instances, and keep them while their daemon is away.
+
+They end when the test has removed the daemon's folder.
+"""
 
 import contextlib
 import http.client
@@ -8,7 +11,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from harness import Agent
+from harness.agents import Agent
 
 CONNECTION_ERRORS = (OSError, ValueError, http.client.HTTPException)
 RETRY_SECONDS = 0.3
@@ -28,7 +31,7 @@ class ConsulWatch(threading.Thread):
         self.index = 0
 
     def run(self) -> None:
-        while True:
+        while self.host.folder.exists():
             try:
                 self.wait_for_change()
             except CONNECTION_ERRORS:
@@ -64,7 +67,7 @@ class SessionWatch(threading.Thread):
         return sorted(each["port"] for each in self.instances.get(service, {}).values())
 
     def run(self) -> None:
-        while True:
+        while self.host.folder.exists():
             with contextlib.suppress(*CONNECTION_ERRORS):
                 self.follow()
             time.sleep(RETRY_SECONDS)

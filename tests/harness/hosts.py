@@ -14,12 +14,9 @@ import shlex
 import signal
 import subprocess
 import tempfile
-import time
 from typing import Any
-from collections.abc import Callable
 
-from daemons import BINARY
-from pages import CHECKOUT
+from harness.daemons import BINARY, CHECKOUT
 
 HOME = "/root"
 CLONE = f"{HOME}/grapevine"  # Where the checkout is, for the examples that need one.
@@ -208,15 +205,6 @@ class Terminal:
         self._shown.close()
         os.close(self._ended)
         os.close(self._say_end)
-
-
-def wait_until(condition: Callable[[], object], patience: float) -> bool:
-    end = time.monotonic() + patience
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.02)
-    return True
 
 
 def _enter(host: Host, *command: str, **more: Any) -> str:

@@ -13,10 +13,10 @@ import pathlib
 import re
 from collections.abc import Iterator
 
-from hosts import CLONE, HOME, Host, Network, Terminal, wait_until
-from pages import Command, Example, read_examples, split_commands
+from harness.hosts import CLONE, HOME, Host, Network, Terminal
+from harness.pages import Command, Example, read_examples, split_commands
+from harness.waiting import PATIENCE, SLOWNESS, Failed, eventually
 
-PATIENCE_SECONDS = 60
 CONFIG = "/etc/grapevine/grapevine.toml"
 KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
 
@@ -32,7 +32,7 @@ _PLACES = {"alpha": "alpha", "beta": "beta", "one host": "alpha", "the first hos
 _PLACE = re.compile(rf"\b[Oo]n ({'|'.join(sorted(_PLACES, key=len, reverse=True))})\b")
 
 
-class Wrong(Exception):
+class Wrong(Failed):
     """An example that does not do what its page says."""
 
     def __init__(self, place: str, command: str, why: str, shown: str = "") -> None:
@@ -61,11 +61,10 @@ class Before:
 
 class Reader:
     def __init__(self, page: str, text: str, before: Before | None,
-                 instead: tuple[Instead, ...] = (), patience: float = PATIENCE_SECONDS,
-                 output_patience: float = PATIENCE_SECONDS / 2) -> None:
+                 instead: tuple[Instead, ...] = (), patience: float = PATIENCE,
+                 output_patience: float = 30) -> None:
         self.page = page
         self.examples = read_examples(page, text)
-        self.used: set[Instead] = set()
         self._before = before
         self._instead = [entry for entry in instead if re.fullmatch(entry.page, page)]
         self._network = Network()
@@ -141,7 +140,6 @@ class Reader:
         text = self._filled(command.text)
         for entry in self._instead:
             if match := re.match(entry.command, command.text):
-                self.used.add(entry)
                 text = match.expand(entry.check)
                 break
         terminal = self._terminal(host)
@@ -172,8 +170,8 @@ class Reader:
                 or (terminal.command != "grapevine demo" and terminal.has_answer())
 
         text = terminal.command
-        if not wait_until(is_up, self._patience):
-            raise Wrong(place, text, f"not up after {self._patience} s", terminal.shown())
+        eventually(is_up, lambda: Wrong(place, text, "it is not up", terminal.shown()),
+                   self._patience / SLOWNESS)
         if codes:
             raise Wrong(place, text, f"it should go on, and ended with code {codes[0]}",
                         terminal.shown())
@@ -212,10 +210,12 @@ class Reader:
                     raise Wrong(example.place, command, "it has not ended", terminal.shown())
             return not missing(example.text, self._seen())
 
-        if not wait_until(is_shown, self._output_patience):
+        try:
+            eventually(is_shown, seconds=self._output_patience)
+        except Failed as failure:
             lacking = missing(example.text, self._seen())
             raise Wrong(example.place, lacking, "the page shows this, and it is not there",
-                        self._seen())
+                        self._seen()) from failure
 
     def _seen(self) -> str:
         return "\n".join(terminal.shown(self._marks.get(terminal, 0))

@@ -1,88 +1,20 @@
-"""What the longer system tests share: daemons with their API, followers, a tap, and claims.
-
-A test is a function `test_...`; it prints one line per claim, and the first claim that does not
-hold ends the program with the story and the command that replays it.
-"""
+"""Daemons that are asked over their API, and followers of their events."""
 
 import collections
 import contextlib
 import http.client
 import json
-import os
 import pathlib
-import random
-import select
 import signal
 import socket
-import sys
 import tempfile
 import threading
-import time
-import traceback
 
-from daemons import BINARY, PATIENCE, Daemon
+from harness.daemons import Daemon, free_port
+from harness.waiting import PATIENCE, Failed, eventually
 
-SOAK = os.environ.get("GRAPEVINE_SOAK") == "1"
-# Whether times are judged. Set it only on a machine that does nothing else.
-TIMED = os.environ.get("GRAPEVINE_TIMED") == "1"
-SEED = int(os.environ.get("GRAPEVINE_SEED", random.SystemRandom().randrange(1 << 31)))
 KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
 OTHER_KEY = "1:AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA"
-
-
-class Failed(AssertionError):
-    """A claim that does not hold."""
-
-
-def check(holds, claim, *story):
-    if not holds:
-        raise Failed(f"{claim}: " + " ".join(str(part) for part in story))
-    print(f"  ok    {claim}", flush=True)
-
-
-def tell(text):
-    print(f"        {text}", flush=True)
-
-
-def skip(claim, reason):
-    print(f"  SKIP  {claim}: {reason}", flush=True)
-
-
-def wait_until(condition, seconds, what):
-    """Waits for something to be true; returns what it was and how long it took."""
-    begun = time.monotonic()
-    while True:
-        value = condition()
-        if value:
-            return value, time.monotonic() - begun
-        if time.monotonic() - begun > seconds:
-            raise Failed(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
-
-
-def main(tests):
-    """Runs the functions `test_...` of a program, or those named on its command line."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended by SIGTERM"))
-    chosen = sys.argv[1:] or [name for name in tests if name.startswith("test_")]
-    print(f"{pathlib.Path(sys.argv[0]).name}: seed {SEED}, {BINARY}")
-    for name in chosen:
-        print(name, flush=True)
-        random.seed(SEED)
-        begun = time.monotonic()
-        try:
-            tests[name]()
-        except Exception:  # pylint: disable=broad-except
-            traceback.print_exc(file=sys.stdout)
-            print(f"FAILED  {name}\nreplay: GRAPEVINE_SEED={SEED} GRAPEVINE_BINARY={BINARY} "
-                  f"python3 {sys.argv[0]} {name}")
-            sys.exit(1)
-        print(f"  ({time.monotonic() - begun:.1f} s)", flush=True)
-
-
-def free_port(kind=socket.SOCK_DGRAM, host="127.0.0.1"):
-    with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, kind) as probe:
-        probe.bind((host, 0))
-        return probe.getsockname()[1]
 
 
 class Answer:
@@ -98,15 +30,10 @@ class Answer:
 class Agent(Daemon):
     """A daemon that is asked over its API. `overlay` is the one that questions are about."""
 
-    def __init__(self, *arguments, overlay="demo", folder=None):
-        super().__init__(*arguments, folder=folder)
+    def __init__(self, *arguments, overlay="demo", folder=None, prefix=()):
+        super().__init__(*arguments, folder=folder, prefix=prefix)
         self.overlay = overlay
         self.tls = None
-
-    def start(self, patience=PATIENCE):
-        if not pathlib.Path(BINARY).is_file():
-            sys.exit(f"no program {BINARY}: build it, or name it in GRAPEVINE_BINARY")
-        return super().start(patience)
 
     @property
     def token(self):
@@ -165,6 +92,31 @@ class Agent(Daemon):
 
     def counters(self, overlay=None):
         return self.view(overlay)["counters"]
+
+    def get(self, path):
+        answer = self.ask_overlay("GET", path)
+        if answer.status != 200:
+            raise Failed(f"GET {path}: {answer.text}")
+        return answer.json
+
+    def register(self, service, port, *flags):
+        "service".ok("register", service, "--port", port, *flags)
+
+    def ports(self, service):
+        """Of the available instances; none while the daemon refuses the read."""
+        answer = self.ask_overlay("GET", f"/services/{service}")
+        if answer.status != 200:
+            return None
+        return sorted(instance["port"] for instance in answer.json["instances"])
+
+    def local_services(self):
+        return {each["service"]["id"]: each for each in self.get("/local-services")["services"]}
+
+    def value(self, key):
+        return self.ask_overlay("GET", f"/state/{key}").json.get("value")
+
+    def conditions(self):
+        return {each["name"] for each in self.ask("GET", "/v1/info").json["conditions"]}
 
     def metrics(self):
         """What /metrics says, summed over the labels."""
@@ -232,93 +184,6 @@ class Follower(threading.Thread):
         self._connection.close()
 
 
-class UdpTap(threading.Thread):
-    """Stands between daemons, and keeps every datagram that passes.
-
-    Each daemon binds a port of its own and advertises one of the tap's. What comes to the port of B
-    from A is given to B from the port of A, so that everybody sees everybody at the tap only.
-    """
-
-    def __init__(self, names):
-        super().__init__(daemon=True)
-        self.sockets, self.bound, self.captured = {}, {}, []
-        self.copies = 1  # How often each datagram is passed on; 2 is a replay at once.
-        for name in names:
-            self.bound[name] = ("127.0.0.1", free_port())
-            tap = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-            tap.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 21)
-            tap.bind(("127.0.0.1", 0))
-            tap.setblocking(False)
-            self.sockets[name] = tap
-        self._names = {address: name for name, address in self.bound.items()}
-        self._is_over = False
-
-    def address(self, name):
-        return "127.0.0.1:%d" % self.sockets[name].getsockname()[1]
-
-    def flags(self, name, seeds):
-        flags = ["--bind", "127.0.0.1:%d" % self.bound[name][1], "--advertise", self.address(name)]
-        for seed in seeds:
-            flags += ["--seed", self.address(seed)]
-        return flags
-
-    def run(self):
-        targets = {tap: name for name, tap in self.sockets.items()}
-        while not self._is_over:
-            for tap in select.select(list(targets), [], [], 0.2)[0]:
-                try:
-                    datagram, source = tap.recvfrom(65536)
-                except OSError:
-                    continue  # The kernel tells that a daemon is down.
-                sender, target = self._names.get(source), targets[tap]
-                if sender is None:
-                    continue
-                self.captured.append((sender, target, datagram))
-                for _ in range(self.copies):
-                    with contextlib.suppress(OSError):
-                        self.sockets[sender].sendto(datagram, self.bound[target])
-
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, *_):
-        self._is_over = True
-        self.join(PATIENCE)
-        for tap in self.sockets.values():
-            tap.close()
-
-
-class Stranger:
-    """A socket that nobody knows; it counts what it sends and what comes back."""
-
-    def __init__(self, host="127.0.0.1"):
-        self.socket = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET,
-                                    socket.SOCK_DGRAM)
-        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
-        self.socket.bind((host, 0))
-        self.socket.setblocking(False)
-        self.sent = self.received = self.answers = 0
-
-    def send(self, datagram, address):
-        try:
-            self.socket.sendto(datagram, address)
-            self.sent += len(datagram)
-        except (BlockingIOError, ConnectionRefusedError):
-            pass
-
-    def drain(self):
-        while True:
-            try:
-                self.received += len(self.socket.recv(65536))
-                self.answers += 1
-            except OSError:
-                return self
-
-    def close(self):
-        self.socket.close()
-
-
 @contextlib.contextmanager
 def agents(arguments_by_name, **more):
     """Starts daemons d1, d2, ... with these arguments; all are gone afterwards, in any case."""
@@ -354,7 +219,7 @@ def cluster(count, *more, key=KEY, profile="fast"):
     return result
 
 
-def all_see(daemons, seconds=PATIENCE):
+def all_see(daemons, seconds=60):
     names = list(daemons)
-    wait_until(lambda: all(d.sees(*names) for d in daemons.values()), seconds,
-               f"all of {names} see each other")
+    eventually(lambda: all(d.sees(*names) for d in daemons.values()),
+               f"all of {names} see each other", seconds)

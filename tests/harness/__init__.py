@@ -1,0 +1,1 @@
+"""Daemons, hosts, networks and waiting, for all tests and benchmarks: see tests/README.md."""
