@@ -34,7 +34,7 @@ run_in_shell() {
                 printf "%d/20000 Test #%d: a/Test.%d ..... Passed 0.01 sec\n" \
                     "$number" "$number" "$number"
             done
-            printf "100%% tests passed, 0 tests failed out of 20000\n" >>"$LOG_FOLDER/$STEP.ctest"
+            printf "100%% tests passed, 0 tests failed out of 20000\n"
         }
         RESUME_FOLDER=${RESUME:-}
         run_steps "$@"

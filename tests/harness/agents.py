@@ -100,7 +100,7 @@ class Agent(Daemon):
         return answer.json
 
     def register(self, service, port, *flags):
-        "service".ok("register", service, "--port", port, *flags)
+        self.ok("service", "register", service, "--port", port, *flags)
 
     def ports(self, service):
         """Of the available instances; none while the daemon refuses the read."""

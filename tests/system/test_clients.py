@@ -185,8 +185,8 @@ class Clients(Case):
         for name, weight in (("stable", 9), ("canary", 1)):
             one.ok("service", "register", "web", "--id", name, "--tag", f"{label}={weight}",
                    "--port", self.serve(ONE, {"/": name}).server_port,
-                    "--tag", "traefik.enable=true",
-                    "--tag", "traefik.http.routers.web.rule=Path(`/`)")
+                   "--tag", "traefik.enable=true",
+                   "--tag", "traefik.http.routers.web.rule=Path(`/`)")
         self.launch("traefik", BUILT / "programs/bin/traefik", "--configFile",
                     self.write("traefik.yml", example("containers.md", "entryPoints")))
         becomes(lambda: subprocess.run(
