@@ -63,7 +63,7 @@ expect 0 'no network' skipping tested
 expect 1 '0 passed, 1 failed' plain broken
 expect 1 '20000 passed, 1 failed' broken tested
 expect 1 '0 passed, 1 failed' careless
-expect 1 $'why claiming failed\nthe claim\nFAILED  test_it' claiming plain
+expect 1 $'why claiming failed\n___ test_it ___\nE   the claim' claiming plain
 expect 0 '20000 passed, 0 failed, beside other steps' waiting computing tested
 expect 1 '20000 passed, 2 failed' waiting computing broken careless tested
 expect 1 '0 passed, 2 failed' waiting computing killed tested

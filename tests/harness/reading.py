@@ -13,12 +13,12 @@ import pathlib
 import re
 from collections.abc import Iterator
 
+from harness.agents import KEY
 from harness.hosts import CLONE, HOME, Host, Network, Terminal
 from harness.pages import Command, Example, read_examples, split_commands
 from harness.waiting import PATIENCE, SLOWNESS, Failed, eventually
 
 CONFIG = "/etc/grapevine/grapevine.toml"
-KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
 
 _STAYS = re.compile(r"grapevine agent(?!.* --check)|grapevine (demo|top|subscribe|aggregate follow|"
                     r"state watch|service (run|watch))\b(?!.* (-n|--count|--seconds) )|"

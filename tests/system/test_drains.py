@@ -26,10 +26,6 @@ from service_programs import Program, spawn
 TIMED_OUT = 5
 
 
-def expect(condition, claim):
-    eventually(condition, claim)
-
-
 def renderer(overlay, host, settings=""):
     """Keeps the ports of web in the file `list`, which only its reload command writes."""
     (overlay.folder / "render.toml").write_text(
@@ -38,7 +34,7 @@ def renderer(overlay, host, settings=""):
         'reload = ["sh", "-c", "cp staged next && mv next list"]\n' + settings)
     process = spawn(overlay, host, "render", "--config", overlay.folder / "render.toml", "--state",
                     overlay.folder / "renderer")
-    expect((overlay.folder / "list").exists, "the renderer has written its file")
+    eventually((overlay.folder / "list").exists, "the renderer has written its file")
     return process
 
 
@@ -53,8 +49,8 @@ def readers(host, *arguments):
 
 
 def await_renderer(host):
-    expect(lambda: ("two", "renderer", "reading") in readers(host, "readers", "web")[1],
-           "the renderer is listed")
+    eventually(lambda: ("two", "renderer", "reading") in readers(host, "readers", "web")[1],
+               "the renderer is listed")
 
 
 @contextlib.contextmanager
@@ -63,7 +59,7 @@ def two_servers(**options):
         one, two = overlay.add("one"), overlay.add("two", *DNS_AND_CONSUL)
         one.register("web", 81)
         two.register("web", 82)
-        expect(lambda: two.ports("web") == one.ports("web") == [81, 82], "both are listed")
+        eventually(lambda: two.ports("web") == one.ports("web") == [81, 82], "both are listed")
         yield overlay, one, two
 
 
@@ -72,7 +68,7 @@ def test_a_drain_ends_when_the_readers_on_other_hosts_have_let_go():
         renderer(overlay, two)
         dig(two, "web.service.grapevine.internal")
         expected = {("two", "renderer", "reading"), ("two", "dns", "reading")}
-        expect(lambda: expected <= readers(one, "readers", "web")[1], "the readers are listed")
+        eventually(lambda: expected <= readers(one, "readers", "web")[1], "the readers are listed")
         code, found, err = readers(one, "drain", "web")
         check((code, rendered(overlay)) == (OK, [82]), "the file has no drained instance", err)
         check(found >= {("two", "renderer", "confirmed"), ("two", "dns", "assumed")},
@@ -102,7 +98,7 @@ def test_a_drain_waits_over_restarts_of_both_daemons():
         await_renderer(one)
         process.send_signal(signal.SIGSTOP)
         drain = spawn(overlay, one, "service", "drain", "web", "--for", "10m")
-        expect(lambda: two.ports("web") == [82], "the drain has begun")
+        eventually(lambda: two.ports("web") == [82], "the drain has begun")
         one.restart()
         all_see(overlay.hosts)
         two.stop()
@@ -140,7 +136,7 @@ def test_a_drain_goes_on_when_its_daemon_ends_before_the_answer():
             if select.select([listener], [], [], 0.02)[0]:
                 relay()
         check(lost and drain.returncode == OK, "it asks again, and succeeds", lost)
-        expect(lambda: two.ports("web") == [82], "the instance is out")
+        eventually(lambda: two.ports("web") == [82], "the instance is out")
 
 
 def test_a_drain_that_is_undone_or_names_nothing_fails():
@@ -150,7 +146,7 @@ def test_a_drain_that_is_undone_or_names_nothing_fails():
         await_renderer(one)
         process.send_signal(signal.SIGSTOP)
         drain = spawn(overlay, one, "service", "drain", "web", "--for", "10m")
-        expect(lambda: two.ports("web") == [82], "the drain has begun")
+        eventually(lambda: two.ports("web") == [82], "the drain has begun")
         one.ok("service", "restore", "web")
         process.send_signal(signal.SIGCONT)
         check(drain.wait(PATIENCE) == 1, "it fails, because the instance is listed")
@@ -180,10 +176,10 @@ def test_a_drain_waits_for_a_dead_host_until_it_is_forgotten():
         renderer(overlay, two)
         await_renderer(one)
         two.kill()
-        expect(lambda: one.ports("web") == [81], "the host is dead")
+        eventually(lambda: one.ports("web") == [81], "the host is dead")
         code, _, err = readers(one, "drain", "web", "--for", "1s")
         check(code == TIMED_OUT and "on two" in err, "its renderer still has the instance", err)
-        expect(lambda: one.run("forget", "two")[0] == OK, "the host is forgotten")
+        eventually(lambda: one.run("forget", "two")[0] == OK, "the host is forgotten")
         code, found, err = readers(one, "drain", "web", "--for", "10m")
         check(code == OK and all(host == "one" for host, _, _ in found),
               "the drain no longer waits for it", err)
@@ -199,8 +195,8 @@ def test_a_session_and_a_waiting_query_confirm():
         two.ask_overlay("PUT", f"/sessions/{number}/lookups/web", {"name": "web"})
         index = two.get("/services/web")["index"]
         query.request("GET", f"/v1/overlays/demo/services/web?after={index}", headers=headers)
-        expect(lambda: {("two", "session", "reading"), ("two", "query", "reading")}
-               <= readers(one, "readers", "web")[1], "both are listed")
+        eventually(lambda: {("two", "session", "reading"), ("two", "query", "reading")}
+                   <= readers(one, "readers", "web")[1], "both are listed")
         found = readers(one, "drain", "web")[1]
         check({("two", "session", "confirmed"), ("two", "query", "confirmed"),
                ("two", "poller", "assumed")} <= found, "both confirm, and a poller cannot", found)
@@ -213,14 +209,14 @@ def test_a_program_gets_its_signal_after_the_reload_and_stays_out_over_a_restart
         one, two = overlay.add("one"), overlay.add("two")
         two.register("web", 82)
         program = Program(overlay, one, "old", 81)
-        expect(lambda: two.ports("web") == [81, 82], "both are listed")
+        eventually(lambda: two.ports("web") == [81, 82], "both are listed")
         renderer(overlay, two, 'quiet = "2s"\n')
         await_renderer(one)
         one.ask("POST", "/v1/overlays", {"name": "second", "bind": "127.0.0.1:0"})
         program.runner.terminate()
-        expect(program.is_signalled, "the program gets the signal")
-        expect(lambda: program.base.with_suffix(".term").read_text().split() == ["82"],
-               "by then the file did not have it")
+        eventually(program.is_signalled, "the program gets the signal")
+        eventually(lambda: program.base.with_suffix(".term").read_text().split() == ["82"],
+                   "by then the file did not have it")
         one.ask("DELETE", "/v1/overlays/second")
         one.restart()
         check(one.local_services()["web"]["status"] == "maintenance",
@@ -244,7 +240,7 @@ def test_the_stop_of_the_only_instance_waits_for_no_reader() -> None:
         program.end()
         runner = spawn(overlay, one, "service", "run", "web", "--port", 81, "--", "sleep", 600,
                        stderr=subprocess.PIPE)
-        expect(lambda: one.ports("web") == [81], "its successor is listed")
+        eventually(lambda: one.ports("web") == [81], "its successor is listed")
         runner.terminate()
         said = runner.communicate(timeout=PATIENCE)[1]
         check(b"stopping anyway" not in said, "`service run` has not waited in vain", said)
@@ -253,9 +249,9 @@ def test_the_stop_of_the_only_instance_waits_for_no_reader() -> None:
         two.register("web", 82, "--ttl", "1h")
         for status in ("passing", "critical"):  # A template can fail open.
             two.ok("service", "report", "web", "--status", status)
-            expect(lambda: any(each["port"] == 82 for each in
-                               one.get(f"/services/web?status={status}")["instances"]),
-                   f"another instance is {status}")
+            eventually(lambda: any(each["port"] == 82 for each in
+                                   one.get(f"/services/web?status={status}")["instances"]),
+                       f"another instance is {status}")
             code, _, err = readers(one, "stop", "web", "--for", "1s")
             check(code == TIMED_OUT, "then the stop waits", err)
 
@@ -264,7 +260,7 @@ def test_two_versions_run_beside_each_other_and_their_name_means_both():
     with Overlay() as overlay:
         host = overlay.add("one")
         old, new = Program(overlay, host, "old", 81), Program(overlay, host, "new", 82)
-        expect(lambda: host.ports("web") == [81, 82], "both are listed")
+        eventually(lambda: host.ports("web") == [81, 82], "both are listed")
         check(set(host.local_services()) == {"web", "web-82"}, "the second has its port in its id")
         host.ok("service", "drain", "web")
         check(host.ports("web") == [], "a drain of the name covers both")
@@ -275,18 +271,18 @@ def test_two_versions_run_beside_each_other_and_their_name_means_both():
         check(host.ports("web") == [82], "with its port, the name means the first alone")
         host.ok("service", "restore", "web")
         old.runner.terminate()
-        expect(old.is_signalled, "the old one gets its signal")
+        eventually(old.is_signalled, "the old one gets its signal")
         old.end()
         check(host.ports("web") == [82] and not new.is_signalled(), "the new one goes on")
         host.ok("service", "drain", "web", "--wait", "0s")
-        expect(new.is_signalled, "with a time, a drain asks it to end")
+        eventually(new.is_signalled, "with a time, a drain asks it to end")
 
 
 def test_a_second_start_on_the_same_port_that_fails_leaves_the_first_listed():
     with Overlay() as overlay:
         host = overlay.add("one")
         Program(overlay, host, "first", 81)
-        expect(lambda: host.ports("web") == [81], "the first is listed")
+        eventually(lambda: host.ports("web") == [81], "the first is listed")
         Program(overlay, host, "ends", 81).end()
         check(host.ports("web") == [81], "it stays listed when a second one ends")
         killed = Program(overlay, host, "killed", 81).runner
@@ -383,7 +379,8 @@ def test_the_commands_of_a_unit_follow_a_process():
         check(host.ports("web") == [], "it is out while it stops")
         process.kill()
         process.wait()
-        expect(lambda: host.local_services()["web"]["status"] == "critical", "the stop has ended")
+        eventually(lambda: host.local_services()["web"]["status"] == "critical",
+                   "the stop has ended")
         code, unit, err = run("service", "unit", "web", "--port", "81", "-o", "demo", "--",
                               "sh", "-c", 'echo "$HOME" 100%; true\n')
         check(code == OK and '"echo \\"$$HOME\\" 100%%; true\\x0a"' in unit, "text stays text", err)
@@ -404,12 +401,12 @@ def test_programs_are_listed_whenever_they_and_the_daemon_run():
                         process.pid, "--keep")
         spawn(overlay, host, "service", "run", "web", "--port", 82, "--", "sleep", "600")
         host.start()
-        expect(lambda: host.ports("web") == [81, 82], "a later daemon lists both")
+        eventually(lambda: host.ports("web") == [81, 82], "a later daemon lists both")
         host.kill()
         shutil.rmtree(host.state)
         host.start()
-        expect(lambda: host.ports("web") == [81, 82], "so does one without its state")
+        eventually(lambda: host.ports("web") == [81, 82], "so does one without its state")
         process.kill()
         process.wait()
-        expect(lambda: keeping.poll() == 0, "the command ends with the process")
-        expect(lambda: host.ports("web") == [82], "which is no longer listed")
+        eventually(lambda: keeping.poll() == 0, "the command ends with the process")
+        eventually(lambda: host.ports("web") == [82], "which is no longer listed")

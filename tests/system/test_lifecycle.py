@@ -10,6 +10,8 @@ import ssl
 import subprocess
 import tempfile
 
+import pytest
+
 from harness.agents import KEY, OTHER_KEY, Agent, Follower, agents, all_see, cluster, end
 from harness.claims import check, skip, tell
 from harness.daemons import SLOW_DEATHS, free_port, run
@@ -190,7 +192,7 @@ def has_ipv6():
 
 def test_an_overlay_over_ipv6():
     if not has_ipv6():
-        return skip("an overlay on [::1]", "this machine has no IPv6 loopback")
+        pytest.skip("this machine has no IPv6 loopback")
     port = free_port(host="::1")
     common = ["--overlay", "demo", "--key", KEY, "--profile", "fast"]
     with agents({"d1": [*common, "--bind", f"[::1]:{port}"],
@@ -202,7 +204,7 @@ def test_an_overlay_over_ipv6():
 
 def test_a_dual_stack_overlay_is_reached_by_both_families():
     if not has_ipv6():
-        return skip("a dual-stack overlay", "this machine has no IPv6 loopback")
+        pytest.skip("this machine has no IPv6 loopback")
     port = free_port(host="::1")
     common = ["--overlay", "demo", "--key", KEY, "--profile", "fast"]
     with agents({
@@ -321,7 +323,7 @@ def test_a_log_that_nobody_reads_holds_up_nothing():
 
 def test_as_process_1_of_a_container():
     if os.geteuid() != 0:
-        return skip("process 1", "making a namespace needs root")
+        pytest.skip("making a namespace needs root")
     with tempfile.TemporaryDirectory(prefix="gv-system-") as folder:
         agent = Agent("--overlay", "demo", "--bind", "127.0.0.1:0", "--sample",
                       "n=exec:/bin/sh -c \"(sleep 0.2 &) ; echo 1\"", "--sample-interval", "1s",

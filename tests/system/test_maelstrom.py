@@ -5,13 +5,12 @@ import os
 import pathlib
 import selectors
 import subprocess
-import time
 import unittest
 
 import pytest
 
 from harness.daemons import BINARY, environment
-from harness.waiting import PATIENCE
+from harness.waiting import PATIENCE, eventually
 
 pytestmark = pytest.mark.scenario
 
@@ -72,12 +71,8 @@ class Net:
                 else:
                     self.answers[message["body"].get("in_reply_to")] = message["body"]
 
-    def until(self, is_done, patience=PATIENCE):
-        end = time.monotonic() + patience
-        while not is_done():
-            if time.monotonic() > end:
-                raise AssertionError(f"not within {patience} s")
-            self.turn(0.05)
+    def until(self, is_done):
+        eventually(lambda: is_done() or self.turn(0.05), pause=0)
 
     def ask(self, target, body):
         self.last_id += 1

@@ -17,8 +17,10 @@ import subprocess
 import tempfile
 import time
 
+import pytest
+
 from harness.agents import Agent, agents, end
-from harness.claims import check, skip, tell
+from harness.claims import check, tell
 from harness.daemons import BINARY, environment, run
 from harness.waiting import PATIENCE, eventually
 
@@ -97,7 +99,7 @@ def test_the_user_of_the_daemon_needs_no_token():
 
 def test_the_members_of_a_group_may_read_and_publish():
     if os.geteuid() != 0:
-        return skip("the group of the socket", "this needs root")
+        pytest.skip("this needs root")
     member = {"user": MEMBER, "groups": [GROUP]}
     with tempfile.TemporaryDirectory(prefix="gv-system-") as name:
         folder = pathlib.Path(name)
@@ -168,7 +170,7 @@ def open_streams(agent, count):
 
 def test_thousands_wait_and_health_checks_are_answered():
     if raise_open_files() < WAITING + 1000:
-        return skip(f"{WAITING} connections that wait", "the limit of open files is too low")
+        pytest.skip("the limit of open files is too low")
     with agents({"d1": [*OVERLAY, "--http-connections-max", WAITING]}) as daemons:
         d1 = daemons["d1"]
         before, begun = d1.resident_bytes(), time.monotonic()

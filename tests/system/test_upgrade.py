@@ -25,8 +25,8 @@ RELEASES_WITHOUT_ADMISSION = ("eab10b4", "3e04c9e", "8ca5e595")
 RELEASE_WITH_EARLY_LISTS = "3e04c9e"
 
 
-class Host:
-    """A daemon with an application that publishes and subscribes."""
+class Application:
+    """It publishes and subscribes through one daemon."""
 
     def __init__(self, member: Member, release: Release) -> None:
         self.member, self.release = member, release
@@ -68,7 +68,7 @@ class Host:
         return {payload for follower in self.followers for payload in follower.payloads()}
 
 
-def change_each(hosts: list[Host], program: str, first_step: int) -> None:
+def change_each(hosts: list[Application], program: str, first_step: int) -> None:
     members = {host.member.name: host.member for host in hosts}
     for step, host in enumerate(hosts, first_step):
         member, identity = host.member, host.member.view()["id"]
@@ -83,7 +83,7 @@ def change_each(hosts: list[Host], program: str, first_step: int) -> None:
         host.await_traffic()
 
 
-def switch_admission(hosts: list[Host], key: Path) -> None:
+def switch_admission(hosts: list[Application], key: Path) -> None:
     first = hosts[0].member
     first.ok("admission", "role", "web", "--service", "web", "--operator-key", key)
     first.ok("admit", "*", "--role", "web", "--operator-key", key)
@@ -111,7 +111,7 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
                                 "--bind", address, "--seed", addresses[0], "--seed", addresses[1],
                                 f"--operator={operator}"]
             stack.callback(end, member)
-            hosts.append(Host(member, release))
+            hosts.append(Application(member, release))
             hosts[-1].start()
         all_see({host.member.name: host.member for host in hosts})
         serving = [] if release.commit == RELEASE_WITHOUT_SERVICES else hosts
