@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""Whether open pages slow down gossip: how soon a crash is told with and without them, and what a
-page at rest costs.
-
-    bench/dashboards.py [--json] [--pages 20] [--crashes 10] [--seconds 10]
+"""What an open page costs at rest, among five daemons.
 
 A page is what its requests are: a WebSocket that follows members, records and events, and one
 request a second for the counters. They are all open on one daemon. GRAPEVINE_BINARY is the program.
@@ -22,11 +19,8 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
 
 # pylint: disable=wrong-import-position
-from crashes import crash, line_of, summary, watch
 from harness import Failed, agents, all_see, cluster
 
-WATCHERS = ("d1", "d2", "d3")
-VICTIMS = ("d4", "d5")
 POLL_SECONDS = 1
 
 
@@ -86,47 +80,23 @@ class Page:
         self.socket.close()
 
 
-def measure(options):
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--pages", type=int, default=20)
+    parser.add_argument("--seconds", type=float, default=10)
+    options = parser.parse_args()
     with agents(cluster(5)) as daemons:
         all_see(daemons)
-        followers = [watch(daemons[name]) for name in WATCHERS]
-
-        def crashes():
-            took = []
-            for number in range(options.crashes):
-                took += crash(daemons, VICTIMS[number % 2], WATCHERS, followers)
-            return took
-
-        without = crashes()
         pages = [Page(daemons["d1"]) for _ in range(options.pages)]
         time.sleep(2)
         before = sum(page.received for page in pages)
         time.sleep(options.seconds)
         rest = (sum(page.received for page in pages) - before) / options.seconds / len(pages)
-        with_pages = crashes()
+        if not all(thread.is_alive() for page in pages for thread in page.threads):
+            raise Failed("a page has lost its connection")
         for page in pages:
             page.close()
-        for follower in followers:
-            follower.close()
-        return {"pages": options.pages, "rest_bytes_per_second": round(rest),
-                "without_ms": summary(without), "with_ms": summary(with_pages)}
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--json", action="store_true")
-    parser.add_argument("--pages", type=int, default=20)
-    parser.add_argument("--crashes", type=int, default=10)
-    parser.add_argument("--seconds", type=float, default=10)
-    options = parser.parse_args()
-    result = measure(options)
-    if options.json:
-        print(json.dumps({"dashboards": result}))
-        return 0
-    print(line_of("a crash is told without pages", result["without_ms"]))
-    print(line_of(f"... with {result['pages']} open", result["with_ms"]))
-    print(f"a page at rest gets {result['rest_bytes_per_second']} bytes a second")
-    return 0
+    print(f"a page at rest gets {rest:.0f} bytes a second")
 
 
 if __name__ == "__main__":

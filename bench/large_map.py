@@ -1,25 +1,24 @@
 #!/usr/bin/env python3
-"""What a large shared map costs, and whether its readers disturb the overlay.
+"""What a large shared map costs.
 
 size     writes, restarts, dumps and deletes a tenth of the keys, then all: time, memory, disk
 limits   fills a map to its limit of bytes, and one to its limit of cells
-readers  ten clients read in every way, while members of a `fast` overlay are killed
 idle     what idle members write to their disks
 """
 
 import argparse
-import concurrent.futures
 import contextlib
 import json
 import pathlib
-import random
 import subprocess
+import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
-from crashes import crash, line_of, summary, watch
-from harness import BINARY, Agent, Failed, agents, all_see, check, cluster, tell, wait_until
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+
+from harness import BINARY, Agent, Failed, agents, all_see, check, cluster, tell
 from state_files import disk_bytes
 
 CELLS_MAX = 1_800_000
@@ -142,63 +141,6 @@ def run_limits(_: argparse.Namespace) -> None:
             check(agent.ask("GET", "/v1/ready").status == 200, "it deletes, and writes again")
 
 
-def read_until(agent: Agent, keys: int, is_over: Callable[[], bool]) -> int:
-    client, count = Client(agent), 0
-    while not is_over():
-        some = key(random.randrange(keys))
-        requests: list[tuple[str, str, Any]] = [
-            ("POST", "/sql", {"sql": "select count(*), max(length(value)) from state"}),
-            ("POST", "/sql", {"sql": "select * from members join records on id = member"}),
-            ("PUT", "/state/changed", {"add": 1}),  # All members compute the aggregate again.
-            *(("GET", path, None) for path in (
-                f"/state?limit=1000&after={some}", f"/state?prefix={some[:-2]}", f"/state/{some}",
-                "/state/hosts", "/aggregates", "/members", "/services", "/topology", ""))]
-        client.ask(*random.choice(requests))
-        count += 1
-    return count
-
-
-def run_readers(options: argparse.Namespace) -> None:
-    with agents(cluster(4)) as daemons:
-        all_see(daemons)
-        agent = daemons["d1"]
-        fill(agent, options.keys, 50)
-        client = Client(agent)
-        for part in range(20):
-            client.ask("PUT", "/state/hosts",
-                       {"elements_add": [f"{part}-{number}" for number in range(1000)]})
-        wait_until(lambda: len({each.counters()["state_cells"] for each in daemons.values()}) == 1,
-                   PATIENCE, "all have the map")
-        watchers = ["d1", "d2", "d3"]
-        followers = [watch(daemons[name]) for name in watchers]
-
-        def time_crashes(what: str) -> None:
-            took = []
-            for _ in range(options.crashes):
-                # Until the last return has been reported, and at any moment between two probes.
-                time.sleep(3 + random.random())
-                took += crash(daemons, "d4", watchers, followers)
-            tell(line_of(f"a crash is known {what}", summary(took)))
-
-        def deaths() -> int:
-            return sum(each.counters()["deaths_total"] for each in daemons.values())
-
-        time_crashes("without readers")
-        Client(agent).ask("PUT", "/aggregates/keys", {"sql": "select count(*) from state"})
-        before, is_over = deaths(), False
-        with concurrent.futures.ThreadPoolExecutor(10) as pool:
-            readers = [pool.submit(read_until, agent, options.keys, lambda: is_over)
-                       for _ in range(10)]
-            try:
-                with measured(agent, "ten readers"):
-                    time.sleep(options.seconds)
-                check(deaths() == before, "nobody is declared dead")
-                time_crashes("with readers")
-            finally:
-                is_over = True
-            tell(f"{sum(reader.result() for reader in readers)} requests were answered")
-
-
 def run_idle(options: argparse.Namespace) -> None:
     with agents(cluster(3, profile="lan")) as daemons:
         all_see(daemons)
@@ -217,13 +159,12 @@ def run_idle(options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    runs = {"size": run_size, "limits": run_limits, "readers": run_readers, "idle": run_idle}
+    runs = {"size": run_size, "limits": run_limits, "idle": run_idle}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("run", nargs="?", choices=runs, help="all if none is named")
     parser.add_argument("--keys", type=int, default=1_000_000)
     parser.add_argument("--seconds", type=int, default=60)
-    parser.add_argument("--crashes", type=int, default=10)
     options = parser.parse_args()
     for name in [options.run] if options.run else runs:
         print(name, flush=True)

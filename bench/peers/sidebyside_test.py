@@ -9,7 +9,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent.parent / "tests" / "system")]
 
 # pylint: disable=wrong-import-position
-from sidebyside import calls, command, measures, msgpack, page, report, samples, web
+from sidebyside import calls, command, msgpack, page, report, samples, web
 from sidebyside.bad_day import callers, day, judge, table
 from sidebyside.bad_day.judge import Absence, Caller, Outcome, Request
 from sidebyside.system import SERVICES, Deliveries, System, payload_of
@@ -122,23 +122,23 @@ class PlanTest(unittest.TestCase):
                 for cluster in command.clusters_of(command.parse(["--members=5", *words.split()]))]
 
     def test_systems_alternate_and_each_run_has_a_fresh_cluster(self):
-        self.assertEqual(self.plan("--systems grapevine,nats --runs 2 --measures rate,events"), [
-            (name, run, "events", "rate") for run in (1, 2) for name in ("grapevine", "nats")])
+        self.assertEqual(self.plan("--systems grapevine,nats --runs 2 --measures events,idle"), [
+            (name, run, "idle", "events") for run in (1, 2) for name in ("grapevine", "nats")])
 
     def test_what_hurts_a_cluster_is_done_to_one_of_its_own(self):
         self.assertEqual(self.plan("--systems serf --runs 1"),
-                         [("serf", 1, "idle", "events", "rate"), ("serf", 1, "detect")])
+                         [("serf", 1, "idle", "events"), ("serf", 1, "detect")])
         self.assertEqual(self.plan("--systems serf --runs 1 --measures partition,loss"),
                          [("serf", 1, "partition"), ("serf", 1, "loss")])
 
-    def test_faults_and_slow_systems_can_have_fewer_runs(self):
+    def test_faults_can_have_fewer_runs(self):
         self.assertEqual(self.plan("--systems serf --runs 2 --fault-runs 1 --measures join,loss"),
                          [("serf", 1, "loss"), ("serf", 2)])
-        self.assertEqual(self.plan("--systems zookeeper-30s"), [("zookeeper-30s", 1, "detect")])
 
     def test_another_program_is_the_second_column(self):
-        planned = self.plan("--systems grapevine,floor --against x --runs 1 --measures rate")
-        self.assertEqual(planned, [(name, 1, "rate") for name in ("grapevine", "against", "floor")])
+        planned = self.plan("--systems grapevine,floor --against x --runs 1 --measures events")
+        self.assertEqual(planned,
+                         [(name, 1, "events") for name in ("grapevine", "against", "floor")])
         with self.assertRaisesRegex(SystemExit, "--against PATH"):
             self.plan("--systems against")
 
@@ -171,26 +171,6 @@ class WebTest(unittest.TestCase):
             answer, left = web.take_answer(whole + b"HTTP")
             self.assertEqual((answer.status, answer.headers["x-index"], answer.body, left),
                              (200, "7", b"hello", b"HTTP"))
-
-
-def step(rate, **changes):
-    return {"lost_copies": 0, "prompt_share": 1.0, "kept_rate": rate, "rate": rate, **changes}
-
-
-class RateTest(unittest.TestCase):
-    def test_the_search_begins_above_the_highest_fixed_rate_that_was_sustained(self):
-        self.assertEqual(measures.next_rate([step(10), step(1000)]), 1500)
-        self.assertEqual(measures.next_rate([step(300), step(1000, lost_copies=1)]), 500)
-
-    def test_the_search_ends_below_a_rate_that_has_failed(self):
-        steps = [step(300), step(1000, lost_copies=1), step(500), step(700)]
-        self.assertIsNone(measures.next_rate(steps))
-        self.assertEqual(measures.verdict(steps), (700, steps[1]))
-
-    def test_a_rate_is_sustained_if_nothing_is_lost_or_late(self):
-        self.assertTrue(measures.is_sustained(step(100)))
-        for change in ({"lost_copies": 1}, {"prompt_share": 0.98}, {"kept_rate": 94}):
-            self.assertFalse(measures.is_sustained(step(100, **change)))
 
 
 class CallsTest(unittest.TestCase):

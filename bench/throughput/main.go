@@ -21,12 +21,11 @@ import (
 
 var (
 	rowPattern    = flag.String("rows", "", "only the rows that match this regular expression")
-	systemPattern = flag.String("systems", "", "the same for grapevine, nats, etcd and against")
+	systemPattern = flag.String("systems", "", "the same for grapevine, nats and etcd")
 	isListing     = flag.Bool("list", false, "print the chosen rows, and measure nothing")
 	runCount      = flag.Int("runs", 3, "the runs of each row; the flood has one")
 	loadTime      = flag.Duration("time", 2*time.Second, "the length of the load in each run")
 	floodTime     = flag.Duration("flood", time.Minute, "the length of the flood")
-	against       = flag.String("against", "", "a second grapevine program, for the rows cost/")
 	agentFlags    = flag.String("agent", "", "further flags of 'grapevine agent'")
 	inside        = flag.String("inside", "", "(internal) the run that this process makes")
 	background    = context.Background()
@@ -50,10 +49,6 @@ var rows = []row{
 	{"flood", "", measureFlood},
 	{"burst", "", measureBurst},
 	{"many", "nats", measureManyPublishers},
-	{"cost/single", "against", eventCost(singlePublisher)},
-	{"cost/parallel", "against", eventCost(parallelPublisher)},
-	{"cost/websocket", "against", eventCost(socketPublisher)},
-	{"cost/idle", "against", measureIdle},
 	{"keys/put/1", "etcd", keyWrites(1)},
 	{"keys/put/64", "etcd", keyWrites(64)},
 	{"keys/get/1", "etcd", keyReads(1)},
@@ -63,7 +58,7 @@ var rows = []row{
 // systems returns those that the command line has chosen for this row.
 func (r row) systems() []string {
 	return slices.DeleteFunc([]string{"grapevine", r.peer}, func(system string) bool {
-		return system == "" || (system == "against" && *against == "") ||
+		return system == "" ||
 			!must(regexp.MatchString(*rowPattern, r.name)) ||
 			!must(regexp.MatchString(*systemPattern, system))
 	})
@@ -107,7 +102,7 @@ func main() {
 }
 
 func programOf(system string) string {
-	programs := map[string]string{"grapevine": os.Getenv("GRAPEVINE_BINARY"), "against": *against,
+	programs := map[string]string{"grapevine": os.Getenv("GRAPEVINE_BINARY"),
 		"nats": "nats-server", "etcd": "etcd"}
 	return must(filepath.Abs(must(exec.LookPath(programs[system]))))
 }
@@ -151,7 +146,7 @@ func runRow(ctx context.Context, r row) (hasPassed bool) {
 func runApart(ctx context.Context, name, system string) ([]figure, error) {
 	folder := must(os.MkdirTemp("", "throughput"))
 	defer os.RemoveAll(folder)
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+*floodTime+*loadTime*idleTimeFactor)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+*floodTime+*loadTime)
 	defer cancel()
 	command := exec.CommandContext(ctx, "unshare", "--map-root-user", "--net", "--pid",
 		"--kill-child", "--mount-proc", must(os.Executable()), "-inside", name+" "+system)

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-from sidebyside import calls, measures, page, plan, plot, report, sandbox, services, tails
+from sidebyside import calls, measures, page, plan, report, sandbox, services, tails
 from sidebyside.system import MEASURES, SERVICES, TAILS
 from sidebyside.trouble import Trouble
 
@@ -22,13 +22,9 @@ SYSTEMS = {
     "grapevine-fast": "grapevine.GrapevineFast",
     "against": "grapevine.Against",
     "serf": "serf.Serf",
-    "memberlist": "memberlist.Memberlist",
     "nats": "nats.Nats",
     "floor": "floor.Floor",
     "consul": "consul.Consul",
-    "redis": "redis.Redis",
-    "zookeeper": "zookeeper.ZooKeeper",
-    "zookeeper-30s": "zookeeper.ZooKeeper30s",
 }
 
 KNOWN_MEASURES = (*MEASURES, "calls", *SERVICES, *TAILS)
@@ -37,10 +33,6 @@ FULL = {"systems": ",".join(name for name in SYSTEMS if name not in ("against", 
         "members": "5,20,50,100", "measures": "", "runs": 3, "fault_runs": 0, "kills": 1,
         "rates": "10,300,1000", "seconds": 10, "fast_seconds": 3, "rate_seconds": 2, "settle": 11,
         "idle_seconds": 20, "fault_seconds": 60, "samples": 20, "shared": ()}
-QUICK = {"systems": "grapevine,serf,nats", "members": "5,20", "runs": 1, "seconds": 5,
-         "idle_seconds": 10, "fault_seconds": 20}
-TAILED = {"systems": "grapevine,grapevine-fast,serf", "members": "50",
-          "measures": ",".join(("join", *TAILS)), "runs": 10, "fault_runs": 1, "kills": 3}
 DISCOVERY: dict[str, object] = {
     "systems": "grapevine,consul", "members": "10", "measures": ",".join(SERVICES)}
 # To save time, these two let more measures share a cluster than plan.GROUPS does.
@@ -52,7 +44,7 @@ MEMBERSHIP: dict[str, object] = {
     "members": "20", "measures": "idle,detect,vanish", "runs": 1, "idle_seconds": 10,
     "shared": (("idle", "detect", "vanish"),)}
 PAGE: tuple[dict[str, object], ...] = (
-    {"systems": "grapevine,nats,floor", "members": "20,50", "measures": "events,rate",
+    {"systems": "grapevine,nats,floor", "members": "20,50", "measures": "events",
      "fast_seconds": 2},
     {"systems": "grapevine,nats,floor", "members": "20", "measures": "calls", "runs": 1},
     DISCOVERY,
@@ -61,6 +53,7 @@ PAGE: tuple[dict[str, object], ...] = (
     {**MEMBERSHIP, "systems": "serf"})  # Each of its kills takes ten seconds.
 
 FAST_RATE = 100
+RATE_MAX = 50_000
 
 EPILOG = """\
 Everything runs on loopback in a network namespace of its own and is gone afterwards. Progress goes
@@ -87,24 +80,20 @@ def parser():
     shown.add_argument("--rates", help=f"events a second, {FULL['rates']} unless given")
     shown.add_argument("--seconds", type=float, help=f"of events at a rate below {FAST_RATE}/s")
     shown.add_argument("--fast-seconds", type=float, help="of events at a higher rate")
-    shown.add_argument("--rate-seconds", type=float, help="of each step of rate, calls and dns")
+    shown.add_argument("--rate-seconds", type=float, help="of each step of calls and dns")
     shown.add_argument("--settle", type=float,
                        help="seconds from the last start until costs and events are measured")
     shown.add_argument("--idle-seconds", type=float, help="for how long idle costs are measured")
     shown.add_argument("--fault-seconds", type=float,
-                       help="how long a partition, loss and stalls last")
+                       help="how long a partition and loss last")
     shown.add_argument("--samples", type=int, help="of each change of a service, in each run")
-    shown.add_argument("--quick", action="store_true", help="about ten minutes, small clusters")
     presets = shown.add_mutually_exclusive_group()
-    presets.add_argument("--tails", action="store_true",
-                         help="when things go wrong: N = 50, ten joins and each fault")
     presets.add_argument("--compare", action="store_true",
                          help="five minutes beside the program of --against")
     presets.add_argument("--page", action="store_true",
                          help="the tables of docs/benchmarks.md, in 20 minutes; --systems and "
                          "--measures select a part")
     shown.add_argument("--json", metavar="FILE", help="write every sample there")
-    shown.add_argument("--plot", metavar="FILE.svg", help="draw it (needs python3-matplotlib)")
     shown.add_argument("--show", nargs="+", metavar="FILE.json",
                        help="measure nothing: show what was written by --json, together")
     shown.add_argument("--inside", help=argparse.SUPPRESS)
@@ -133,8 +122,7 @@ def parse(arguments):
     else:
         is_discovery = "consul" in systems or (chosen and set(chosen) <= set(SERVICES))
         given.parts = [completed(given, {
-            **(DISCOVERY if is_discovery else {}), **(QUICK if given.quick else {}),
-            **(TAILED if given.tails else {}), **(COMPARE if given.compare else {})})]
+            **(DISCOVERY if is_discovery else {}), **(COMPARE if given.compare else {})})]
     if not clusters_of(given):
         raise SystemExit("none of these systems has one of these measures: see the README.md of "
                          "bench/peers")
@@ -154,7 +142,7 @@ def completed(given, preset, fixed=()):
     options.measures = options.measures.split(",") if options.measures else []
     least = services.MEMBERS_MIN if set(options.measures) & set(SERVICES) else 2
     options.members = numbers("--members", options.members, least, sandbox.MEMBERS_MAX)
-    options.rates = sorted(numbers("--rates", options.rates, 1, measures.RATES[-1]))
+    options.rates = sorted(numbers("--rates", options.rates, 1, RATE_MAX))
     for name in ("runs", "kills", "samples", "seconds", "fast_seconds", "rate_seconds"):
         if getattr(options, name) <= 0:
             raise SystemExit(f"--{name.replace('_', '-')}: a number above 0")
@@ -218,7 +206,7 @@ class Comparison:
         entry = {"system": system.name, "members": system.count, "run": cluster.run,
                  "measure": name, "load_before": os.getloadavg()}
         try:
-            entry["values"] = self._measure(name, rate, system, cluster.run, title)
+            entry["values"] = self._measure(name, rate, system, cluster.run)
             system.check_health()
         except (Trouble, OSError) as trouble:
             tell(f"{title}: {name} failed: {trouble}")
@@ -229,7 +217,7 @@ class Comparison:
             self.results.append(entry)
         return "trouble" not in entry
 
-    def _measure(self, name, rate, system, run, title):
+    def _measure(self, name, rate, system, run):
         options, chance = system.options, measures.chance_of(name, rate, system.count, run)
         kills = min(options.kills, system.count - 2)
         match name:
@@ -242,13 +230,7 @@ class Comparison:
             case "events":
                 measures.prepare_events(system, options.settle)
                 seconds = options.seconds if rate < FAST_RATE else options.fast_seconds
-                system.fixed_steps.append(
-                    measures.events(system, rate, seconds, measures.LATE_SECONDS, chance))
-                return system.fixed_steps[-1]
-            case "rate":
-                measures.prepare_events(system, options.settle)
-                return measures.rate(system, options.rates, options.rate_seconds, chance,
-                                     lambda text: tell(f"{title}: {text}"))
+                return measures.events(system, rate, seconds, measures.LATE_SECONDS, chance)
             case "calls":
                 return calls.calls(system, options.settle, options.rate_seconds)
             case "registration" | "check" | "deregistration":
@@ -267,8 +249,6 @@ class Comparison:
                 return tails.vanish(system, kills, chance)
             case "loss":
                 return tails.loss(system, options.fault_seconds, chance)
-            case "stalls":
-                return tails.stalls(system, options.fault_seconds)
         raise AssertionError(name)
 
 
@@ -330,10 +310,6 @@ def compare(options, arguments):
 def show(document, options):
     print(report.heading(document))
     print(page.tables(document) if options.page else report.table(document))
-    if options.plot and plot.missing():
-        tell(f"no picture: not here is {plot.missing()}")
-    elif options.plot:
-        plot.draw(document, options.plot)
 
 
 def main(script):

@@ -14,8 +14,6 @@ from sidebyside.system import PAYLOAD_BYTES
 from sidebyside.trouble import Trouble
 
 ATTACH_OFTEN_SECONDS = 0.02
-PROMPT_MS = 2000
-PROMPT_SHARE_MIN = 0.99
 RATE_KEPT_MIN = 0.95
 WARM_UP_SECONDS = 60
 WARM_UP_EVERY_SECONDS = 2
@@ -28,8 +26,6 @@ JOINED_SECONDS = 1
 CLOSED_SECONDS = 1  # Until members have dealt with the end of our connections.
 PUBLISHES_PER_READ = 16
 SATURATED_PERCENT = 90
-RATES = (10, 20, 50, 100, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10000, 15000,
-         20000, 30000, 50000)
 
 
 def join(system):
@@ -208,65 +204,19 @@ def events(system, rate, seconds, late_seconds, chance):
     each = [(at - published[number]) / 1e6
             for number, by_member in copies.items() for at in by_member.values()]
     delivered = len(each)
-    prompt = sum(1 for after in last if after <= PROMPT_MS) / len(published)
     return {
         "rate": rate, **pace, "published": len(published),
         "payload_bytes": PAYLOAD_BYTES, "refused": system.refused() - refused,
         "lost_copies": len(published) * len(members) - delivered, "duplicates": duplicates,
-        "prompt_share": round(prompt, 4), "last": spread(last, 2), "delivery": spread(each, 2),
+        "last": spread(last, 2), "delivery": spread(each, 2),
         "last_ms": last,
         "cpu_us_per_delivery": round(used * 1e6 / max(1, delivered), 2),
         "bytes_per_delivery": round(sent / max(1, delivered), 1)}
 
 
-def is_delivered(step):
-    return step["lost_copies"] == 0 and step["prompt_share"] >= PROMPT_SHARE_MIN
-
-
-def is_sustained(step):
-    return is_delivered(step) and step["kept_rate"] >= step["rate"] * RATE_KEPT_MIN
-
-
 def is_saturated(step):
     """Whether delays show the queue for a processor, and not the system."""
     return step.get("busy_percent", 0) >= SATURATED_PERCENT
-
-
-def verdict(steps):
-    """The highest rate below the first that failed, and that failed step, if there is one."""
-    highest = 0
-    for step in sorted(steps, key=lambda step: step["rate"]):
-        if not is_sustained(step):
-            return highest, step
-        highest = step["rate"]
-    return highest, None
-
-
-def next_rate(steps):
-    """The rate to try after these steps; nothing when the highest is known."""
-    highest, failed = verdict(steps)
-    return next((wanted for wanted in RATES
-                 if wanted > highest and (not failed or wanted < failed["rate"])), None)
-
-
-def rate(system, fixed_rates, seconds, chance, tell):
-    """Faster and faster, until something is lost or late. The last thing done with a cluster."""
-    steps = list(system.fixed_steps)
-
-    def measure(wanted):
-        tell(f"{wanted} events/s")
-        steps.append(events(system, wanted, seconds, PROMPT_MS / 1000, chance))
-
-    for wanted in [] if steps else fixed_rates:
-        if wanted <= system.fixed_rate_max and not verdict(steps)[1]:
-            measure(wanted)
-    while wanted := next_rate(steps):
-        measure(wanted)
-    highest, failed = verdict(steps)
-    return {"sustained_per_second": highest,
-            "is_limited_by_observer": not failed or is_delivered(failed),
-            "steps": [{key: value for key, value in step.items() if key != "last_ms"}
-                      for step in steps]}
 
 
 def chance_of(*words):

@@ -9,7 +9,6 @@ Document = dict[str, Any]
 
 # A title, the measures that decide which sizes and systems it has, and its rows by their labels.
 TABLES = (
-    ("Highest rate", ("rate",), ("highest rate without loss",)),
     ("System calls and allocations", ("calls",), tuple(
         f"{name} {which}" for name in ("system calls", "allocations")
         for which in ("at 300/s: per delivery", "at 300/s: of a receiver",

@@ -8,7 +8,7 @@ from typing import Any
 from sidebyside.system import SERVICES, TAILS
 
 # The measures of one line share a cluster, in this order. Only its last ones may damage it.
-GROUPS = (("idle", "events", "rate"), ("calls",), SERVICES, ("detect",),
+GROUPS = (("idle", "events"), ("calls",), SERVICES, ("detect",),
           *((name,) for name in TAILS))
 
 
@@ -31,7 +31,7 @@ def clusters(options: argparse.Namespace, kinds: Sequence[Any]) -> list[Cluster]
     for members in options.members:
         for run in range(1, max(options.runs, fault_runs) + 1):
             wanted = {kind: [name for name in options.measures or kind.measures_unless_named
-                             if name in kind.measures and run <= (kind.runs_max or run)
+                             if name in kind.measures
                              and run <= (fault_runs if name in TAILS else options.runs)]
                       for kind in kinds}
             found = [Cluster(kind, members, run, chosen, options)

@@ -24,10 +24,6 @@ class Cost:
     proportional_bytes: int
     wakeups: int  ## Voluntary context switches: each ends a wait.
 
-    def __add__(self, other):
-        return Cost(*(a + b for a, b in zip(dataclasses.astuple(self),
-                                            dataclasses.astuple(other))))
-
 
 def cpu_seconds(pid):
     """To the nanosecond: the sum of schedstat of all threads, also of those that have ended."""

@@ -47,10 +47,6 @@ class Connection:
             self._reactor.modify(self, select.EPOLLIN | select.EPOLLOUT)
         self._waiting += data
 
-    @property
-    def is_blocked(self):
-        return bool(self._waiting)
-
     def flush(self):
         try:
             del self._waiting[:os.write(self._fd, self._waiting)]

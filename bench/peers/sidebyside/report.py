@@ -11,8 +11,6 @@ REFERENCE = "grapevine"
 NOTES = {
     "*": f"* The cores were saturated: at least {measures.SATURATED_PERCENT} % busy, the observer "
          "and all other processes included.",
-    "+": "+ The observer was the limit: it could not publish at the next rate, and nothing was "
-         "lost or late.",
     "#": "# The load generator may have been the limit: it used more processor time than all "
          "members together.",
 }
@@ -147,8 +145,6 @@ MEMBERSHIP_ROWS = (
     Row("detect", "SIGKILL: false deaths in all runs", "", 0, _sum("false_deaths"), False),
 )
 OTHER_ROWS = (
-    Row("rate", "highest rate without loss", "/s", 0, _mean("sustained_per_second"),
-        mark=_in_most_runs("+", lambda values: values.get("is_limited_by_observer", False))),
     *call_rows(),
     *SERVICE_ROWS,
     Row("idle", "idle: CPU of one core", "%", 3, _of_members("cpu_percent")),
@@ -172,11 +168,6 @@ OTHER_ROWS = (
       for key in ("p50", "p99")),
     Row("loss", "30% loss: copies lost in all runs", "", 0,
         lambda results: sum(values["events"]["lost_copies"] for values in results), False),
-    Row("stalls", "stalls: healthy members taken for dead", "", 0,
-        _mean("healthy_taken_for_dead"), False),
-    Row("stalls", "stalls: stalled members taken for dead", "", 0,
-        _mean("stalled_taken_for_dead"), False),
-    Row("stalls", "stalls over: all list all", "ms", 0, _mean("full_after_ms")),
 )
 
 

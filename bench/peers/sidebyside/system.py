@@ -26,8 +26,8 @@ MARKER_BYTES = 10
 CHANGE_TAIL_BYTES = 512
 READY_SECONDS = 60
 
-MEASURES = ("join", "idle", "events", "rate", "detect")
-TAILS = ("partition", "vanish", "loss", "stalls")
+MEASURES = ("join", "idle", "events", "detect")
+TAILS = ("partition", "vanish", "loss")
 SERVICES = ("registration", "check", "deregistration", "memory", "dns", "silent", "quorum")
 
 
@@ -88,7 +88,6 @@ class System:
     debian_package: str | None = None  ## Whose version is told too.
     measures: tuple[str, ...] = (*MEASURES, "calls", *TAILS)
     measures_unless_named: tuple[str, ...] = MEASURES
-    runs_max: int | None = None  ## Fewer runs than asked for, when each is slow.
     is_quiet_once_joined = False  ## Then events need not wait for `--settle`.
     fixed_rate_max = math.inf  ## More would leave a backlog that spoils the next measure.
     retained_events_max = 0  ## So many events fill what a member retains in the measure `calls`.
@@ -112,7 +111,6 @@ class System:
         self.first_spawn_at = None
         self.planned = ()  ## The measures of this cluster; set before `start`.
         self.is_warm = False
-        self.fixed_steps = []  ## The results of the measure `events`.
         self._changes = [None] * count
         self._events = [None] * count
         self._publishers = [None] * count
@@ -168,9 +166,6 @@ class System:
     def refused(self):
         """How many publishes were refused so far, of those that are answered."""
         return 0
-
-    def form(self):
-        """What remains to be done for members to find each other, after all are started."""
 
     # -- What adapters report. -------------------------------------------------------------------
 
@@ -237,7 +232,6 @@ class System:
         for index in range(1, self.count):
             self.spawn(index)
         self.last_spawn_at = time.monotonic_ns()
-        self.form()
 
     def spawn(self, index):
         self.processes[index] = Process(

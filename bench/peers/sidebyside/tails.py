@@ -1,9 +1,8 @@
-"""What happens when things go wrong: cut networks, lost packets, silent hosts, stopped processes.
+"""What happens when things go wrong: cut networks, lost packets, silent hosts.
 
 Faults are made where packets arrive (see sandbox.py), so that no sender is told of them.
 """
 
-import signal
 import time
 
 from sidebyside import measures
@@ -14,8 +13,6 @@ HEAL_SECONDS_MAX = 180
 NOTICE_SECONDS_MAX = 20  # A shorter partition goes on until all have noticed it.
 LOSS_PERCENT = 30
 EVENT_RATE = 10
-STALLED_SHARE = 5  # One member in so many.
-STALL_SECONDS, RUN_SECONDS = 8.0, 0.25
 
 
 def wait_for_full_lists(system, since):
@@ -75,32 +72,3 @@ def loss(system, seconds, chance):
     del events["last_ms"]
     return {"percent": LOSS_PERCENT, "seconds": seconds, "false_deaths": false_deaths,
             "events": events, "kill": known}
-
-
-def stalls(system, seconds):
-    """A fifth of the members are stopped for 8 s of every 8.25 s."""
-    system.reactor.run(measures.STEADY_SECONDS)
-    stalled = range(1, 1 + max(1, system.count // STALLED_SHARE))
-    before, until = len(system.deaths), time.monotonic() + seconds
-    try:
-        while time.monotonic() < until:
-            signal_all(system, stalled, signal.SIGSTOP)
-            system.reactor.run(STALL_SECONDS)
-            signal_all(system, stalled, signal.SIGCONT)
-            system.reactor.run(RUN_SECONDS)
-    finally:
-        signal_all(system, stalled, signal.SIGCONT)
-    ended = time.monotonic_ns()
-    full_ms = wait_for_full_lists(system, ended)
-    dead = system.deaths[before:]
-    healthy = [(observer, subject) for observer, subject in dead if subject not in stalled]
-    return {"seconds": seconds, "stalled": len(stalled),
-            "healthy_taken_for_dead": len({subject for _, subject in healthy}),
-            "healthy_by_healthy": len([1 for observer, _ in healthy if observer not in stalled]),
-            "stalled_taken_for_dead": len({subject for _, subject in dead if subject in stalled}),
-            "full_after_ms": full_ms}
-
-
-def signal_all(system, indexes, number):
-    for index in indexes:
-        system.processes[index].signal(number)

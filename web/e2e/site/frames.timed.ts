@@ -1,4 +1,4 @@
-// The script time of each frame while the site plays 1,000 members: bench/run.sh site.
+// The script time of each frame while the site plays 1,000 members: GRAPEVINE_TIMED=1 npm run e2e-site.
 import { expect, test } from "vitest";
 import { startBrowser } from "../support/browser.ts";
 import { serveSite } from "./file_server.ts";

@@ -13,7 +13,7 @@ PUBLISHER_PORT, SUBSCRIBER_PORT = 7001, 7002
 class Floor(System):
     name = "floor"
     about = "one datagram to each member and one line to each subscriber; no encryption, no repair"
-    measures = ("events", "rate", "calls")
+    measures = ("events", "calls")
     has_connections = False
     is_quiet_once_joined = True
 
