@@ -15,8 +15,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "clients/conformance"))
 
-from adapters import install_all_adapters, name_of, start_adapter
-from languages import Program
+from adapters import adapters_of, install_all_adapters, name_of, start_adapter
+from goals import MISSED
+from languages import Program, install
 from world import World, expect
 
 RATIO_MAX = 1.1
@@ -86,18 +87,19 @@ def measure(world: World, adapter: Path, address: str, seconds: float) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("programs", nargs="*", type=Path,
-                        help="build/libraries/*/adapter-NAME; without any, all are installed")
+    parser.add_argument("languages", nargs="*", help="default: all that have adapters")
     parser.add_argument("--seconds", type=float, default=80, help="for all adapters together")
     arguments = parser.parse_args()
-    adapters = arguments.programs or install_all_adapters()
+    adapters = (adapters_of(install(arguments.languages)) if arguments.languages
+                else install_all_adapters()) or sys.exit("error: these languages have no adapter")
     seconds = arguments.seconds / len(adapters)
     with World() as world:
         world.start("a")
         address = start_service(world)
         slow = [each for each in adapters if measure(world, each, address, seconds) > RATIO_MAX]
     if slow:
-        sys.exit(f"error: above the ratio {RATIO_MAX}: {', '.join(map(name_of, slow))}")
+        print(f"above the ratio {RATIO_MAX}: {', '.join(map(name_of, slow))}", file=sys.stderr)
+        sys.exit(MISSED)
 
 
 if __name__ == "__main__":

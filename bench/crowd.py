@@ -3,7 +3,7 @@
 
 Each host has ten instances: one of the service `everywhere`, and nine of services with about 20.
 Milliseconds are processor time of the first daemon's API thread, which also answers DNS. Of five
-tries the least counts, and the most stands in brackets. The exit code is 1 if a goal is missed.
+tries the least counts, and the most stands in brackets.
 A size takes five to eight minutes.
 
 This shows one daemon's work, memory, joins and limits. It does not show how news spreads, because
@@ -23,6 +23,7 @@ import sys
 from crowd_fleet import PROGRAM, Fleet, Shape, Trouble, enter_namespace, running
 from crowd_meter import Meter
 from crowd_rows import MEASURES, Row
+from goals import MISSED
 
 LETTERS = "".join(sorted("".join(MEASURES)))
 COMMANDS = """\
@@ -116,12 +117,19 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--consul", type=int, default=2, choices=range(9), metavar="N",
                         help="instances of each host in Consul's form, with an HTTP check "
                              "(0 to 8, default: 2)")
+    # A daemon reviews its status every 10 seconds, and audits its catalogue once a minute. So each
+    # window of 13 seconds has a review, and one of five has an audit.
+    parser.add_argument("--tries", type=int, default=5, help="of each measure (default: 5)")
+    parser.add_argument("--seconds", type=float, default=13,
+                        help="of each search for the longest turn (default: 13)")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="write all samples there")
     parser.add_argument("--hold", action="store_true",
                         help="keep a fleet of the first size running, and read commands")
     options = parser.parse_args()
     if not options.rows or set(options.rows) - set(LETTERS):
         parser.error(f"--rows takes letters of {LETTERS}")
+    if options.tries < 1 or options.seconds <= 0:
+        parser.error("--tries and --seconds must be above 0")
     if not PROGRAM.is_file():
         parser.error(f"{PROGRAM} is missing: run ./dev bench crowd, or set GRAPEVINE_BENCH_DIR")
     return options
@@ -133,7 +141,8 @@ def main() -> int:
     enter_namespace()
     results: dict[Shape, list[Row]] = {}
     for hosts in options.hosts:
-        shape = Shape(hosts, options.zones, options.admission, options.consul)
+        shape = Shape(hosts, options.zones, options.admission, options.consul, options.tries,
+                      options.seconds)
         with running(shape) as fleet:
             if options.hold:
                 hold(fleet)
@@ -142,7 +151,7 @@ def main() -> int:
     print_table({shape.hosts: rows for shape, rows in results.items()})
     if options.json:
         write_json(options.json, results)
-    return int(any(is_missed(row) for rows in results.values() for row in rows))
+    return MISSED if any(is_missed(row) for rows in results.values() for row in rows) else 0
 
 
 if __name__ == "__main__":

@@ -39,6 +39,8 @@ class Shape:
     zones: int
     has_admission: bool
     consul_instances: int
+    tries: int
+    window_seconds: float
 
 
 def enter_namespace() -> None:

@@ -16,11 +16,7 @@ from collections.abc import Callable, Iterator
 from crowd_fleet import Fleet
 from crowd_meter import Meter
 
-TRIES = 5
 TURN_MS_MAX = 5
-# A daemon reviews its status every 10 seconds, and audits its catalogue once a minute. So each
-# window has a review, and one of five has an audit.
-WINDOW_SECONDS = 13
 LOOKUP_SECONDS = 3
 DEPLOYS_PER_SECOND = 10
 # A daemon does some work for a change up to a second later. It must not count for the next try.
@@ -39,10 +35,10 @@ class Row:
     goal: float | None = None
 
 
-def tries(measure: Callable[[], float],
+def tries(fleet: Fleet, measure: Callable[[], float],
           prepare: Callable[[], object] = lambda: None) -> list[float]:
     samples = []
-    for _ in range(TRIES):
+    for _ in range(fleet.shape.tries):
         prepare()
         time.sleep(SETTLE_SECONDS)
         samples.append(measure())
@@ -71,8 +67,9 @@ def order_and_wait(fleet: Fleet, order: str, seconds: float) -> None:
     time.sleep(seconds)
 
 
-def windows(meter: Meter) -> list[float]:
-    return [meter.longest_turn_ms(lambda: time.sleep(WINDOW_SECONDS)) for _ in range(TRIES)]
+def windows(fleet: Fleet, meter: Meter) -> list[float]:
+    return [meter.longest_turn_ms(lambda: time.sleep(fleet.shape.window_seconds))
+            for _ in range(fleet.shape.tries)]
 
 
 def deploying(fleet: Fleet) -> contextlib.AbstractContextManager[None]:
@@ -94,7 +91,7 @@ def after_change(fleet: Fleet, meter: Meter, request: Callable[[], object]) -> l
         request()
 
     request()
-    return tries(lambda: meter.cost_ms(change_and_ask))
+    return tries(fleet, lambda: meter.cost_ms(change_and_ask))
 
 
 def memory_mb(fleet: Fleet, field: str, index: int = 0) -> list[float]:
@@ -103,12 +100,12 @@ def memory_mb(fleet: Fleet, field: str, index: int = 0) -> list[float]:
 
 
 def without_clients(fleet: Fleet, meter: Meter) -> Iterator[Row]:
-    calm = windows(meter)
+    calm = windows(fleet, meter)
     yield Row("a", "longest turn in calm, ms", calm, TURN_MS_MAX)
     yield Row("a", "longest turn in that whole minute, with the audit, ms", [max(calm)],
               TURN_MS_MAX)
     with deploying(fleet):
-        yield Row("a", "longest turn while hosts register, ms", windows(meter), TURN_MS_MAX)
+        yield Row("a", "longest turn while hosts register, ms", windows(fleet, meter), TURN_MS_MAX)
 
 
 def with_clients(fleet: Fleet, meter: Meter) -> Iterator[Row]:
@@ -119,13 +116,13 @@ def with_clients(fleet: Fleet, meter: Meter) -> Iterator[Row]:
         index = fetch(fleet, f"consul:/v1/health/state/any?index={index}&wait=1s")
 
     with deploying(fleet), repeating(watch):
-        yield Row("b", "longest turn with a watcher of health/state/any, ms", windows(meter),
-                  TURN_MS_MAX)
+        yield Row("b", "longest turn with a watcher of health/state/any, ms",
+                  windows(fleet, meter), TURN_MS_MAX)
     for path in ("consul:/v1/catalog/nodes", "consul:/v1/catalog/services", "prometheus-sd",
                  "members", "services"):
         request = functools.partial(fetch, fleet, path)
         yield Row("b", f"longest turn for {path.removeprefix('consul:/v1/')}, ms",
-                  tries(functools.partial(meter.longest_turn_ms, request),
+                  tries(fleet, functools.partial(meter.longest_turn_ms, request),
                         lambda: fleet.order("deploy")), TURN_MS_MAX)
 
 
@@ -150,10 +147,10 @@ def registrations(fleet: Fleet, meter: Meter) -> Iterator[Row]:
         item = next(line for line in stream if line.startswith(b"data:"))
         session = f"sessions/{json.loads(item.removeprefix(b'data:'))['id']}"
         yield Row("d", "a library registers, ms",
-                  tries(lambda: register(f"{session}/registrations")), 4)
+                  tries(fleet, lambda: register(f"{session}/registrations")), 4)
         while parts:
             first.call("DELETE", f"{session}/parts/{parts.pop()}").read()
-    yield Row("d", "a plain registration, ms", tries(lambda: register("services")), 4)
+    yield Row("d", "a plain registration, ms", tries(fleet, lambda: register("services")), 4)
     while parts:
         first.call("DELETE", f"services/{parts.pop()}").read()
 

@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 """For how long clients send requests to instances that they cannot reach, in three datacenters.
 
-    bench/datacenters.py [--json] [--runs 5] [--seconds 30] [--jobs 2] [--previous PROGRAM]
+    bench/datacenters.py [--json] [--runs 5] [--seconds 30] [--jobs 2]
                          [--measures host,most,zone,pair,far-pair,line,cost]
 
 Each run has a new overlay (examples/datacenters/zone_network.py) and one fault. One host of each
-zone has a client for each policy. GRAPEVINE_BINARY is the program. `--previous` names one without
-policies, whose runs alternate with those of ours. The exit code is 1 if a limit is missed.
+zone has a client for each policy. GRAPEVINE_BINARY is the program.
 """
 
 import argparse
@@ -27,16 +26,17 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "examples" / "datacenters"))
 
 # pylint: disable=wrong-import-position
+from goals import MISSED
 from zone_network import (REQUEST_TIMEOUT_SECONDS, ZONES, Client,  # type: ignore[import]
                           Datacenters, Host, Trouble, isolate, wait)
 
-NAMES = {"near": "web.service", "all": "web.all", "previous": "web.service"}
+NAMES = {"near": "web.service", "all": "web.all"}
 SETTLE_SECONDS = 5  # The traffic of the joins is over by then.
 READING_BYTES_PER_SECOND_MAX = 2000
 
 # The hosts of each zone in a random order. The first of each has the clients.
 Zones = list[list[Host]]
-# By what was measured, and the policy or "previous".
+# By what was measured, and the policy.
 Figures = dict[tuple[str, str], float]
 
 
@@ -148,11 +148,9 @@ def measure_cost(world: Datacenters, column: str, seconds: float) -> Figures:
 
     time.sleep(SETTLE_SECONDS)
     idle = rates(lambda: None)
-    figures = {(IDLE, column): idle[2]}
-    if column != "previous":
-        figures[IDLE_PINGS, column] = sum(map(path_pings, world.hosts))
+    figures = {(IDLE, column): idle[2], (IDLE_PINGS, column): sum(map(path_pings, world.hosts))}
     reading = rates(lambda: reader.resolve(NAMES[column]))
-    if column != "previous" and path_pings(reader) == 0:
+    if path_pings(reader) == 0:
         raise Trouble("the reading host has counted no pings")
     return {**figures, (READING, column): reading[0] - idle[0],
             (READING_RECEIVED, column): reading[1] - idle[1]}
@@ -163,14 +161,11 @@ def path_pings(host: Host) -> int:
     return int(overlay["counters"]["path_watch_pings_total"])
 
 
-def run(folder: pathlib.Path, program: str, is_previous: bool, measure: str,
-        seconds: float) -> Figures:
-    columns = ["previous"] if is_previous else ["near", "all"]
-    flags = [] if is_previous else ["--service-policy", "near"]
+def run(folder: pathlib.Path, program: str, measure: str, seconds: float) -> Figures:
     with tempfile.TemporaryDirectory(dir=folder) as own, \
-            Datacenters(pathlib.Path(own), program, *flags) as world:
-        figures = (measure_cost(world, columns[0], seconds) if measure == "cost" else
-                   measure_fault(world, columns, FAULTS[measure], seconds))
+            Datacenters(pathlib.Path(own), program, "--service-policy", "near") as world:
+        figures = (measure_cost(world, "near", seconds) if measure == "cost" else
+                   measure_fault(world, list(NAMES), FAULTS[measure], seconds))
     return figures
 
 
@@ -182,8 +177,7 @@ def rows_of(runs: list[Figures]) -> list[dict[str, Any]]:
             row["samples"].setdefault(column, []).append(round(value, 2))
     for row in rows.values():
         row["is_missed"] = row["limit"] is not None and any(
-            max(samples) > row["limit"] for column, samples in row["samples"].items()
-            if column != "previous")
+            max(samples) > row["limit"] for samples in row["samples"].values())
     return sorted(rows.values(), key=lambda row: row["what"] in SUMS)
 
 
@@ -212,20 +206,17 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=5, help="of each measure")
     parser.add_argument("--seconds", type=float, default=30, help="how long a fault lasts")
     parser.add_argument("--jobs", type=int, default=2, help="how many overlays run at once")
-    parser.add_argument("--previous", metavar="PROGRAM", help="a grapevine without policies")
     parser.add_argument("--measures", default=",".join([*FAULTS, "cost"]))
     options = parser.parse_args()
     if unknown := set(options.measures.split(",")) - {*FAULTS, "cost"}:
         parser.error(f"unknown measures: {', '.join(sorted(unknown))}")
-    programs = [(os.environ.get("GRAPEVINE_BINARY", "build/bench/grapevine"), False)]
-    programs += [(options.previous, True)] if options.previous else []
+    program = os.environ.get("GRAPEVINE_BINARY", "build/bench/grapevine")
     folder = isolate()
     runs, troubles = [], 0
     # A session for each switch, so that on a busy machine they do not wait for each other.
     with concurrent.futures.ProcessPoolExecutor(options.jobs, initializer=os.setsid) as pool:
-        jobs = [(measure, pool.submit(run, folder, program, is_previous, measure, options.seconds))
-                for measure in options.measures.split(",") for _ in range(options.runs)
-                for program, is_previous in programs]
+        jobs = [(measure, pool.submit(run, folder, program, measure, options.seconds))
+                for measure in options.measures.split(",") for _ in range(options.runs)]
         for measure, job in jobs:
             try:
                 runs.append(job.result())
@@ -237,7 +228,7 @@ def main() -> int:
         print(json.dumps({"datacenters": rows}))
     else:
         print_table(rows, options.seconds)
-    return 1 if troubles or any(row["is_missed"] for row in rows) else 0
+    return 1 if troubles else MISSED if any(row["is_missed"] for row in rows) else 0
 
 
 if __name__ == "__main__":

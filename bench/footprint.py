@@ -15,6 +15,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
 
+from goals import MISSED
 from harness import agents, all_see, cluster  # pylint: disable=wrong-import-position
 
 RESIDENT_MB_MAX = 12
@@ -86,7 +87,7 @@ def main():
     if over:
         print(f"above the goal of {RESIDENT_MB_MAX} MB and {CORE_PERCENT_MAX} % of a core: "
               f"{len(over)} of {len(rows)}", file=sys.stderr)
-        return 1
+        return MISSED
     return 0
 
 

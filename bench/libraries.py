@@ -10,6 +10,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients/conformance"))
 
+from goals import MISSED
 from languages import LANGUAGES, Program, drivers_of, install
 from world import World, expect
 
@@ -71,9 +72,10 @@ def main() -> None:
     parser.add_argument("languages", nargs="*", default=LANGUAGES)
     parser.add_argument("--events", type=int, default=100_000)
     arguments = parser.parse_args()
-    drivers = drivers_of(install(arguments.languages))
+    drivers = drivers_of(install(arguments.languages)) or sys.exit("error: no library to measure")
     if not measure_events(drivers, arguments.events):
-        sys.exit(f"error: wanted rates of {EVENTS_A_SECOND_MIN}")
+        print(f"below the goals of {EVENTS_A_SECOND_MIN}", file=sys.stderr)
+        sys.exit(MISSED)
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" 
 
 from discovery import Request
 from footprint import memory, processor_seconds
+from goals import MISSED
 from harness import Agent
 
 MB_PER_THOUSAND_MAX = 20
@@ -47,13 +48,16 @@ def measure_blocking(server: Agent, count: int, seconds: int) -> bool:
     for request in requests:
         sockets.register(request.connection.sock, select.POLLIN)
     register(server, "s0", 2)
+    sockets.poll(60_000)
     time.sleep(2)
     woken = len(sockets.poll(0))
     for request in requests:
         request.connection.close()
     print(f"{count} blocked requests: {megabytes:.1f} MB more; {blocked:.3f} % of a core, "
           f"{idle:.3f} % without them; a change of 1 of 100 services answers {woken}")
-    return megabytes < MB_PER_THOUSAND_MAX * count / 1000 and woken == len(requests[::100])
+    if woken != len(requests[::100]):
+        sys.exit(f"error: the change must answer {len(requests[::100])} requests")
+    return megabytes < MB_PER_THOUSAND_MAX * count / 1000
 
 
 def main() -> int:
@@ -67,9 +71,8 @@ def main() -> int:
                "--consul-anonymous", "publish") as server:
         if measure_blocking(server, options.blocked, options.seconds):
             return 0
-    print(f"below the goals: {MB_PER_THOUSAND_MAX} MB for 1000 requests, no needless answer",
-          file=sys.stderr)
-    return 1
+    print(f"above the goal of {MB_PER_THOUSAND_MAX} MB for 1000 requests", file=sys.stderr)
+    return MISSED
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
 
 # pylint: disable=wrong-import-position
+from goals import MISSED
 from harness import Agent, agents, all_see, cluster
 
 # The run includes the wait for the last answer, so it cannot reach the whole rate.
@@ -111,7 +112,9 @@ async def measure(daemons: dict[str, Agent], name: str, rate: int, seconds: int)
           f"median {delays_ms[len(delays_ms) // 2]:.1f} ms, "
           f"99th percentile {delays_ms[len(delays_ms) * 99 // 100]:.1f} ms, "
           f"failures: {dict(collections.Counter(failures)) or 'none'}")
-    return not failures and reached >= RATE_SHARE_MIN * rate
+    if failures:
+        sys.exit("error: queries have failed")
+    return reached >= RATE_SHARE_MIN * rate
 
 
 def main() -> int:
@@ -123,7 +126,7 @@ def main() -> int:
         all_see(daemons)
         results = [asyncio.run(measure(daemons, name, options.rate, options.seconds))
                    for name in ("version", "echo")]
-    return 0 if all(results) else 1
+    return 0 if all(results) else MISSED
 
 
 if __name__ == "__main__":

@@ -45,6 +45,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" 
 from daemons import NO_DEATHS, end_with_parent
 from discovery import Request
 from footprint import processor_seconds
+from goals import MISSED
 from harness import KEY, Agent, Failed, wait_until
 
 USER_SECONDS_MAX, PEAK_MB_MAX, DNS_P99_MS_MAX = 0.2, 100, 10
@@ -495,7 +496,7 @@ def main() -> int:
     except Failed as failure:
         sys.exit(str(failure))
     print("\n".join(verdicts))
-    return 0 if all(verdict.startswith("holds") for verdict in verdicts) else 1
+    return 0 if all(verdict.startswith("holds") for verdict in verdicts) else MISSED
 
 
 if __name__ == "__main__":

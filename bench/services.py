@@ -33,12 +33,11 @@ from sidebyside.trouble import Trouble  # type: ignore[import]
 APPLICATION = [sys.executable, "-m", "http.server", "8080", "--directory"]
 CHECK_INTERVAL_SECONDS = 2  # The default of the daemon.
 DOWN_SECONDS = 2  # As long as systemd waits before it starts a daemon that has crashed.
-CHANGES_PER_SECOND, ROLLOUT_SECONDS = 33, 20
-SERVICES_PER_HOST = 500
-SETTLED_SECONDS = 60
+CHANGES_PER_SECOND = 33
 PROFILE_WITH_GOALS = "fast"
 
 Row = dict[str, Any]
+Size = argparse.Namespace  # The options `samples`, `seconds` and `instances`.
 
 
 def row(what: str, samples: list[float], goal: float | None = None, unit: str = "s",
@@ -91,10 +90,10 @@ def program_of(service_run: Any) -> int:
     return int(task.read_text().split()[0])
 
 
-def measure_killed(cluster: Cluster, samples: int) -> Iterator[Row]:
+def measure_killed(cluster: Cluster, size: Size) -> Iterator[Row]:
     took: list[float] = []
     with cluster.listings("killed") as listings:
-        while len(took) < samples:
+        while len(took) < size.samples:
             running = {host.name: host.run_service("killed") for host in cluster.hosts}
             wait_for_lists(cluster, listings, {f"{name}/program" for name in running})
             for name, service_run in running.items():
@@ -103,16 +102,16 @@ def measure_killed(cluster: Cluster, samples: int) -> Iterator[Row]:
                 os.kill(program_of(service_run), signal.SIGKILL)
                 took.append(last_gone(cluster, listings, f"{name}/program", begun))
                 service_run.reap()
-    yield row("a program is killed", took[:samples], 0.3)
+    yield row("a program is killed", took[:size.samples], 0.3)
 
 
-def measure_silent(cluster: Cluster, samples: int) -> Iterator[Row]:
+def measure_silent(cluster: Cluster, size: Size) -> Iterator[Row]:
     took: list[float] = []
     for host in cluster.hosts:
         host.register("silent", "silent")
     everything = {f"{host.name}/silent" for host in cluster.hosts}
     with cluster.listings("silent") as listings:
-        for number in range(samples):
+        for number in range(size.samples):
             wait_for_lists(cluster, listings, everything)
             pause(cluster, 1)
             host = cluster.hosts[number % len(cluster.hosts)]
@@ -136,7 +135,7 @@ def start_applications(cluster: Cluster, name: str, instance: str) -> dict[str, 
     return started
 
 
-def measure_checked(cluster: Cluster, samples: int, service: str, what: str, number: int,
+def measure_checked(cluster: Cluster, size: Size, service: str, what: str, number: int,
                     goal: float) -> Iterator[Row]:
     """All applications get the signal within some seconds, each at a time of its own."""
     took: list[float] = []
@@ -144,7 +143,7 @@ def measure_checked(cluster: Cluster, samples: int, service: str, what: str, num
     cluster.hosts[0].register(service, "healthy")
     healthy = f"{cluster.hosts[0].name}/healthy"
     with cluster.listings(service) as listings:
-        while len(took) < samples:
+        while len(took) < size.samples:
             instance = f"{service}-{len(took)}"
             running = start_applications(cluster, service, instance)
             wait_for_lists(cluster, listings,
@@ -160,34 +159,34 @@ def measure_checked(cluster: Cluster, samples: int, service: str, what: str, num
                 host.ask(f"/v1/overlays/bench/services/{instance}", "DELETE")
                 running[host.name].kill()
                 running[host.name].reap()
-    yield row(what, took[:samples], goal)
+    yield row(what, took[:size.samples], goal)
 
 
-def measure_refused(cluster: Cluster, samples: int) -> Iterator[Row]:
-    return measure_checked(cluster, samples, "refused", "a checked server refuses connections",
+def measure_refused(cluster: Cluster, size: Size) -> Iterator[Row]:
+    return measure_checked(cluster, size, "refused", "a checked server refuses connections",
                            signal.SIGKILL, 3.5)
 
 
-def measure_hung(cluster: Cluster, samples: int) -> Iterator[Row]:
+def measure_hung(cluster: Cluster, size: Size) -> Iterator[Row]:
     # The kernel accepts connections for a process that is stopped.
-    return measure_checked(cluster, samples, "hung", "a checked server accepts and hangs",
+    return measure_checked(cluster, size, "hung", "a checked server accepts and hangs",
                            signal.SIGSTOP, 6)
 
 
-def measure_haproxy(cluster: Cluster, samples: int, is_rendered: bool = True) -> Iterator[Row]:
+def measure_haproxy(cluster: Cluster, size: Size, is_rendered: bool = True) -> Iterator[Row]:
     if len(cluster.hosts) < 4:
         raise Trouble("it takes 4 hosts")
     proxy = Proxy(cluster, is_rendered)
     for is_host, death in ((False, "instance killed"), (True, "host silent")):
         what = f"HAProxy {'rendered' if is_rendered else 'alone'}, {death}"
-        found = proxy.samples(samples, is_host)
+        found = proxy.samples(size.samples, is_host)
         yield row(f"{what}: last request there", [each.seconds for each in found])
         yield row(f"{what}: failed requests", [each.failed for each in found], unit="")
         yield row(f"{what}: slower than {SLOW_SECONDS} s", [each.slow for each in found], unit="")
 
 
-def measure_haproxy_alone(cluster: Cluster, samples: int) -> Iterator[Row]:
-    return measure_haproxy(cluster, samples, is_rendered=False)
+def measure_haproxy_alone(cluster: Cluster, size: Size) -> Iterator[Row]:
+    return measure_haproxy(cluster, size, is_rendered=False)
 
 
 # -- Restarts of daemons --------------------------------------------------------------------------
@@ -214,15 +213,15 @@ def restart(cluster: Cluster, listings: list[Listing], hosts: list[Host], number
     return begun
 
 
-def measure_restarts(cluster: Cluster, samples: int, number: int) -> Iterator[Row]:
+def measure_restarts(cluster: Cluster, size: Size, number: int) -> Iterator[Row]:
     """Three instances on each host: without a check, with an HTTP check, and a program."""
     for host in cluster.hosts:
         host.register("steady", "plain")
     running = {host.name: host.run_service("steady") for host in cluster.hosts}
     start_applications(cluster, "steady", "checked")
     everything = {f"{host}/{kind}" for host in running for kind in ("plain", "program", "checked")}
-    each = [[cluster.hosts[index % len(cluster.hosts)]] for index in range(samples)]
-    together = [cluster.hosts] * max(1, samples // 5)
+    each = [[cluster.hosts[index % len(cluster.hosts)]] for index in range(size.samples)]
+    together = [cluster.hosts] * max(1, size.samples // 5)
     with cluster.listings("steady") as listings:
         for hosts_of, who in ((each, "one daemon"), (together, "all daemons")):
             missing, unanswered = [], []
@@ -241,12 +240,12 @@ def measure_restarts(cluster: Cluster, samples: int, number: int) -> Iterator[Ro
         yield from measure_ended(cluster, listings, running, number)
 
 
-def measure_restarted(cluster: Cluster, samples: int) -> Iterator[Row]:
-    return measure_restarts(cluster, samples, signal.SIGTERM)
+def measure_restarted(cluster: Cluster, size: Size) -> Iterator[Row]:
+    return measure_restarts(cluster, size, signal.SIGTERM)
 
 
-def measure_crashed(cluster: Cluster, samples: int) -> Iterator[Row]:
-    return measure_restarts(cluster, samples, signal.SIGKILL)
+def measure_crashed(cluster: Cluster, size: Size) -> Iterator[Row]:
+    return measure_restarts(cluster, size, signal.SIGKILL)
 
 
 def measure_ended(cluster: Cluster, listings: list[Listing], running: dict[str, Any],
@@ -317,9 +316,9 @@ def sent_per_second(cluster: Cluster, work: Callable[[], None]) -> float:
     return sent / (time.monotonic() - begun) / len(cluster.hosts)
 
 
-def measure_rollout(cluster: Cluster, _samples: int) -> Iterator[Row]:
+def measure_rollout(cluster: Cluster, size: Size) -> Iterator[Row]:
     """Each instance gets another tag, once."""
-    count = CHANGES_PER_SECOND * ROLLOUT_SECONDS
+    count = CHANGES_PER_SECOND * size.seconds
     writers = [Writer(cluster, host) for host in cluster.hosts]
     places = [(writers[number % len(writers)], f"app-{number}") for number in range(count)]
     for writer, instance in places:
@@ -332,7 +331,7 @@ def measure_rollout(cluster: Cluster, _samples: int) -> Iterator[Row]:
     streams = [follow(cluster, host, deliveries.feeder(index))
                for index, host in enumerate(cluster.hosts)]
     cluster.reactor.run(5)
-    idle = sent_per_second(cluster, lambda: cluster.reactor.run(ROLLOUT_SECONDS))
+    idle = sent_per_second(cluster, lambda: cluster.reactor.run(size.seconds))
     begun = []
 
     def roll_out() -> None:
@@ -341,7 +340,7 @@ def measure_rollout(cluster: Cluster, _samples: int) -> Iterator[Row]:
             cluster.reactor.run(first + number / CHANGES_PER_SECOND - time.monotonic())
             begun.append(time.monotonic_ns())
             writer.put("rollout", instance, f"~{number:08x}~")
-        cluster.reactor.run(first + ROLLOUT_SECONDS - time.monotonic())
+        cluster.reactor.run(first + size.seconds - time.monotonic())
 
     busy = sent_per_second(cluster, roll_out)
     cluster.wait(lambda: deliveries.count >= count * len(streams), "all hosts have all changes")
@@ -363,28 +362,28 @@ def memory_of(host: Host) -> tuple[float, float]:
     return resident, private
 
 
-def add_newcomer(cluster: Cluster, services: int) -> Host:
+def add_newcomer(cluster: Cluster, services: int, size: Size) -> Host:
     """A host whose daemon starts now. Returns when it has settled."""
     host = cluster.add_host()
     cluster.wait_for_all()
     cluster.wait(lambda: sum(service["instances"] for service in
                              host.overlay("/services")["services"]) == services,
                  "the new host has all services", often=0.5)
-    cluster.reactor.run(SETTLED_SECONDS)
+    cluster.reactor.run(3 * size.seconds)
     return host
 
 
-def measure_memory(cluster: Cluster, _samples: int) -> Iterator[Row]:
+def measure_memory(cluster: Cluster, size: Size) -> Iterator[Row]:
     hosts = list(cluster.hosts)
-    count = SERVICES_PER_HOST * len(hosts)
-    witness = add_newcomer(cluster, 0)
+    count = size.instances * len(hosts)
+    witness = add_newcomer(cluster, 0, size)
     without = memory_of(witness)
     writers = [Writer(cluster, host) for host in hosts]
-    for number in range(SERVICES_PER_HOST):
+    for number in range(size.instances):
         for writer in writers:
             writer.put(f"service-{number % 50}", f"instance-{number}", "v1")
     cluster.wait(lambda: all(writer.is_idle for writer in writers), "all are registered", 600)
-    started_after = memory_of(add_newcomer(cluster, count))
+    started_after = memory_of(add_newcomer(cluster, count, size))
     started_before = memory_of(witness)
     for kind, none, after, before in zip(("resident", "private"), without, started_after,
                                          started_before):
@@ -396,7 +395,7 @@ def measure_memory(cluster: Cluster, _samples: int) -> Iterator[Row]:
 
 # -- The program ----------------------------------------------------------------------------------
 
-MEASURES: dict[str, Callable[[Cluster, int], Iterator[Row]]] = {
+MEASURES: dict[str, Callable[[Cluster, Size], Iterator[Row]]] = {
     "killed": measure_killed, "silent": measure_silent, "refused": measure_refused,
     "hung": measure_hung, "restarted": measure_restarted, "crashed": measure_crashed,
     "rollout": measure_rollout, "memory": measure_memory, "haproxy": measure_haproxy,
@@ -409,7 +408,7 @@ def measure(options: argparse.Namespace, name: str, profile: str) -> Iterator[Ro
     folder.mkdir()
     with Cluster(folder, options.hosts, profile) as cluster:
         cluster.wait_for_all()
-        for found in MEASURES[name](cluster, options.samples):
+        for found in MEASURES[name](cluster, options):
             if profile != PROFILE_WITH_GOALS:
                 found["goal"] = None
             yield {"profile": profile, **found}
@@ -428,6 +427,9 @@ def main() -> int:
     parser.add_argument("--hosts", type=int, default=20)
     parser.add_argument("--profiles", default="fast,lan")
     parser.add_argument("--samples", type=int, default=20)
+    parser.add_argument("--seconds", type=int, default=20,
+                        help="of the rollout; memory is read after three times as many")
+    parser.add_argument("--instances", type=int, default=500, help="of each host, for memory")
     parser.add_argument("--measures", default=",".join(MEASURES))
     parser.add_argument("--inside", help=argparse.SUPPRESS)
     options = parser.parse_args()

@@ -13,6 +13,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
 
 # pylint: disable=wrong-import-position
+from goals import MISSED
 from harness import Agent, Failed, agents, all_see, cluster, end, wait_until
 
 GOAL_S = 10
@@ -74,7 +75,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--row", type=int, nargs=2, action="append", metavar=("KEYS", "BYTES"))
     results = [measure(count, size) for count, size in parser.parse_args().row or ROWS]
-    return 0 if all(results) else 1
+    return 0 if all(results) else MISSED
 
 
 if __name__ == "__main__":

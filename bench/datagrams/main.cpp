@@ -111,7 +111,7 @@ int run(int argc, char** argv) {
         if (row.stage == kWholePath && row.kind == kMixed &&
             1e9 / row.nanoseconds < kGoalPerSecond) {
             fmt::print(stderr, "below the goal of {:.0f} per second\n", kGoalPerSecond);
-            return 1;
+            return 4;  // MISSED of bench/goals.py.
         }
     }
     return 0;
