@@ -20,10 +20,11 @@ import pathlib
 import signal
 import sys
 
-from crowd_fleet import PROGRAM, Fleet, Shape, Trouble, enter_namespace, running
+from crowd_fleet import PROGRAM, Fleet, Shape, own_network, running
 from crowd_meter import Meter
 from crowd_rows import MEASURES, Row
 from goals import MISSED
+from harness.waiting import Failed
 
 LETTERS = "".join(sorted("".join(MEASURES)))
 COMMANDS = """\
@@ -62,7 +63,7 @@ def hold(fleet: Fleet) -> None:
                 measure(fleet, line.removeprefix("rows "))
             else:
                 print(f"done: {fleet.order(line)['available']} instances are available", flush=True)
-        except Trouble as trouble:
+        except Failed as trouble:
             print(trouble, flush=True)
 
 
@@ -137,13 +138,15 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
+    if os.geteuid() != 0:
+        os.execlp("unshare", "unshare", "--map-root-user", "--net", "--mount", sys.executable,
+                  *sys.argv)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that the folders are removed.
-    enter_namespace()
     results: dict[Shape, list[Row]] = {}
     for hosts in options.hosts:
         shape = Shape(hosts, options.zones, options.admission, options.consul, options.tries,
                       options.seconds)
-        with running(shape) as fleet:
+        with own_network(), running(shape) as fleet:
             if options.hold:
                 hold(fleet)
                 return 0
@@ -157,7 +160,7 @@ def main() -> int:
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except Trouble as failure:
+    except Failed as failure:
         print(f"crowd: {failure}", file=sys.stderr)
         sys.exit(2)
     except KeyboardInterrupt:

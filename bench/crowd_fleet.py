@@ -2,7 +2,6 @@
 
 import base64
 import contextlib
-import ctypes
 import dataclasses
 import http.client
 import json
@@ -16,21 +15,18 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
-from daemons import end_with_parent, run
-from harness import Agent
+from harness.agents import Agent
+from harness.daemons import end_with_parent, run
+from harness.networks import isolated
+from harness.waiting import Failed, eventually
 
 PROGRAM = pathlib.Path(os.environ.get("GRAPEVINE_BENCH_DIR", "build/bench")) / "crowd_hosts"
 OVERLAY = "demo"
 ADDRESSES = ("10.64.255.1", "10.64.255.2")
 PORT = 9471
 PATIENCE = 300  # Seconds. Only a failing run waits this long.
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
-
-
-class Trouble(Exception):
-    """The fleet does not do what a measurement needs."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,23 +39,16 @@ class Shape:
     window_seconds: float
 
 
-def enter_namespace() -> None:
-    """Moves this process into a new network, which ends with its last process.
+def own_network() -> contextlib.AbstractContextManager[None]:
+    """A new network for this thread, and for what it starts.
 
     The addresses of played hosts are local. So they need no entries in the kernel's table of
     neighbours, which all namespaces share. To the daemons they are hosts of their own network.
     """
-    user, group = os.geteuid(), os.getegid()
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET | (CLONE_NEWUSER if user else 0)):
-        raise Trouble(f"cannot make a network namespace: {os.strerror(ctypes.get_errno())}")
-    if user:
-        for name, text in ("setgroups", "deny"), ("uid_map", f"0 {user} 1"), \
-                ("gid_map", f"0 {group} 1"):
-            pathlib.Path("/proc/self", name).write_text(text)
-    commands = ["link set lo up", "link add lan type veth peer name switch", "link set lan up",
+    commands = ["link add lan type veth peer name switch", "link set lan up",
                 "link set switch up", *(f"address add {each}/16 dev lan" for each in ADDRESSES),
                 "route add local 10.64.0.0/16 dev lo"]
-    subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+    return isolated("; ".join(f"ip {command}" for command in commands))
 
 
 class RealDaemon(Agent):
@@ -81,28 +70,18 @@ class RealDaemon(Agent):
                      {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"})
         answer = link.getresponse()
         if answer.status >= 300:
-            raise Trouble(f"{method} {path}: {answer.status} {answer.read().decode()}")
+            raise Failed(f"{method} {path}: {answer.status} {answer.read().decode()}")
         return answer
 
-    def command(self, *words: object) -> str:
-        code, out, err = self.run(*words, timeout=PATIENCE)
-        if code != 0:
-            raise Trouble(f"grapevine {words[0]} ended with {code}: {out}{err}")
-        return str(out).strip()
-
-    def status(self) -> Any:
-        return json.load(self.call("GET", "status"))
-
     def await_listing(self, members: int, available: int) -> None:
-        end, found = time.monotonic() + PATIENCE, None
-        while time.monotonic() < end:
+        def counts() -> object:
             answer = self.ask_overlay("GET", "/status", timeout=PATIENCE)
-            found = (answer.json["members"], answer.json["available"]) \
+            return (answer.json["members"], answer.json["available"]) \
                 if answer.status == 200 else answer.text
-            if found == (members, available):
-                return
-            time.sleep(0.25)
-        raise Trouble(f"{members} members and {available} instances were expected: {found}")
+
+        eventually(lambda: counts() == (members, available),
+                   lambda: f"{members} members and {available} instances, not {counts()}",
+                   PATIENCE, pause=0.25)
 
 
 class Fleet:
@@ -130,10 +109,10 @@ class Fleet:
         assert self._hosts.stdout
         line = self._hosts.stdout.readline()
         if not line:
-            raise Trouble(f"{PROGRAM} has ended with {self._hosts.wait()}")
+            raise Failed(f"{PROGRAM} has ended with {self._hosts.wait()}")
         report = json.loads(line)
         if report["error"]:
-            raise Trouble(report["error"])
+            raise Failed(report["error"])
         return report
 
     def await_listing(self, daemon: RealDaemon, dead: int = 0) -> None:
@@ -143,7 +122,7 @@ class Fleet:
     def time_start(self, daemon: RealDaemon) -> float:
         """Seconds from the start of its process until it lists all members and instances."""
         began = time.monotonic()
-        daemon.start(PATIENCE)
+        daemon.start()
         self.await_listing(daemon)
         return time.monotonic() - began
 
@@ -167,10 +146,10 @@ def running(shape: Shape) -> Iterator[Fleet]:
             first.arguments += ["--operator", new_operator(operator)]
         first.start()
         if signed:
-            first.command("admission", "role", "app", "--service", "everywhere", "--service",
-                          "app-*", "--service", "new-*", *signed)
-            first.command("admit", "real-1", *signed)
-            first.command("admission", "enforce", *signed)
+            first.ok("admission", "role", "app", "--service", "everywhere", "--service",
+                     "app-*", "--service", "new-*", *signed)
+            first.ok("admit", "real-1", *signed)
+            first.ok("admission", "enforce", *signed)
         hosts = stack.enter_context(subprocess.Popen(
             [str(PROGRAM), OVERLAY, secret, f"{ADDRESSES[0]}:{PORT}", str(shape.hosts),
              str(shape.zones), str(shape.consul_instances),
@@ -179,7 +158,7 @@ def running(shape: Shape) -> Iterator[Fleet]:
         stack.callback(hosts.kill)
         fleet = Fleet(shape, first, hosts)
         fleet.await_listing(first)
-        fleet.daemons.append(add(1, "--join", first.command("invite", *signed)))
+        fleet.daemons.append(add(1, "--join", first.ok("invite", *signed).strip()))
         fleet.join_seconds = fleet.time_start(fleet.daemons[1])
         fleet.first_history_bytes = first.metrics()["grapevine_history_bytes"]
         yield fleet
@@ -188,5 +167,5 @@ def running(shape: Shape) -> Iterator[Fleet]:
 def new_operator(file: pathlib.Path) -> str:
     code, out, err = run("operator", "new", "--out", file)
     if code != 0:
-        raise Trouble(f"grapevine operator new: {err}")
+        raise Failed(f"grapevine operator new: {err}")
     return str(out).strip()

@@ -3,11 +3,11 @@
 import pathlib
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 
 import crowd_probe
-from crowd_fleet import PATIENCE, RealDaemon, Trouble
+from crowd_fleet import PATIENCE, RealDaemon
+from harness.waiting import Failed, eventually
 
 
 class Meter:
@@ -18,11 +18,8 @@ class Meter:
 
     def _used_when_asleep_ms(self) -> float:
         stat = pathlib.Path(f"/proc/{self._pid}/task/{self._pid}/stat")
-        end = time.monotonic() + PATIENCE
-        while stat.read_text().rpartition(")")[2].split()[0] != "S":
-            if time.monotonic() > end:
-                raise Trouble("the API thread never sleeps")
-            time.sleep(crowd_probe.PAUSE)
+        eventually(lambda: stat.read_text().rpartition(")")[2].split()[0] == "S",
+                   "the API thread sleeps", PATIENCE, crowd_probe.PAUSE)
         return crowd_probe.used_ms(self._pid)
 
     def cost_ms(self, action: Callable[[], object]) -> float:
@@ -41,5 +38,5 @@ class Meter:
             probe.stdin.close()
             longest = probe.stdout.read()
         if probe.returncode != 0:
-            raise Trouble(f"the DNS probe has ended with {probe.returncode}")
+            raise Failed(f"the DNS probe has ended with {probe.returncode}")
         return float(longest)

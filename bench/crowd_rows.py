@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from crowd_fleet import Fleet
+from crowd_fleet import PATIENCE, Fleet
 from crowd_meter import Meter
 
 TURN_MS_MAX = 5
@@ -204,7 +204,7 @@ def isolation(fleet: Fleet, _: Meter) -> Iterator[Row]:
     began, seconds = time.monotonic(), math.inf
     while seconds == math.inf and time.monotonic() - began < ISOLATION_SECONDS_MAX:
         time.sleep(0.2)
-        if any(problem["kind"] == "isolated" for problem in fleet.first.status()["problems"]):
+        if any(each["kind"] == "isolated" for each in fleet.first.get("/status")["problems"]):
             seconds = time.monotonic() - began
     fleet.order("unblock")
     yield Row("i", "a daemon that is cut off says so, s", [seconds], 5)
@@ -228,11 +228,11 @@ def contacts(fleet: Fleet, meter: Meter) -> Iterator[Row]:
     time.sleep(SETTLE_SECONDS)
     fleet.order("forget")
     began = time.monotonic()
-    first.command("service", "drain", "everywhere", "--timeout", "2m")
+    first.ok("service", "drain", "everywhere", "--timeout", "2m", timeout=PATIENCE)
     seconds = time.monotonic() - began
     yield Row("j", "new addresses that a drain contacts within a second", most_within(1000))
     yield Row("j", "that drain, s", [seconds])
-    first.command("service", "restore", "everywhere")
+    first.ok("service", "restore", "everywhere")
     first.call("DELETE", "services/everywhere").read()
 
 

@@ -16,10 +16,11 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
 # pylint: disable=wrong-import-position
-from harness import Failed, agents, all_see, cluster
+from harness.agents import agents, all_see, cluster
+from harness.waiting import Failed
 
 POLL_SECONDS = 1
 

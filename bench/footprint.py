@@ -13,10 +13,10 @@ import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
 from goals import MISSED
-from harness import agents, all_see, cluster  # pylint: disable=wrong-import-position
+from harness.agents import agents, all_see, cluster
 
 RESIDENT_MB_MAX = 12
 CORE_PERCENT_MAX = 0.5

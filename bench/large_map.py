@@ -8,18 +8,20 @@ idle     what idle members write to their disks
 
 import argparse
 import contextlib
-import json
 import pathlib
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
-from harness import BINARY, Agent, Failed, agents, all_see, check, cluster, tell
-from state_files import disk_bytes
+from footprint import processor_seconds
+from harness.agents import Agent, agents, all_see, cluster
+from harness.claims import check, tell
+from harness.daemons import BINARY
+from harness.state_files import disk_bytes
+from harness.waiting import Failed
 
 CELLS_MAX = 1_800_000
 BYTES_MAX = 1 << 30
@@ -29,32 +31,17 @@ DISK_PER_ENTRY = 800
 PATIENCE = 600
 
 
-class Client:
-    """One connection that stays open."""
-
-    def __init__(self, agent: Agent) -> None:
-        self.connection = agent.connect(PATIENCE)
-        self.headers = {"Authorization": f"Bearer {agent.token}",
-                        "Content-Type": "application/json"}
-
-    def ask(self, method: str, path: str, body: Any = None) -> None:
-        self.connection.request(method, f"/v1/overlays/demo{path}", body and json.dumps(body),
-                                self.headers)
-        response = self.connection.getresponse()
-        text = response.read()
-        if response.status >= 300:
-            raise Failed(text.decode())
-
-
 def key(number: int) -> str:
     return f"key-{number:07}"
 
 
 def fill(agent: Agent, count: int, size: int) -> None:
-    client = Client(agent)
     for first in range(0, count, 1000):
         numbers = range(first, min(first + 1000, count))
-        client.ask("POST", "/state", {"values": {key(number): "v" * size for number in numbers}})
+        values = {key(number): "v" * size for number in numbers}
+        answer = agent.ask_overlay("POST", "/state", {"values": values}, timeout=PATIENCE)
+        if answer.status >= 300:
+            raise Failed(answer.text)
 
 
 def dumped_lines(agent: Agent) -> int:
@@ -70,18 +57,14 @@ def proc_number(agent: Agent, file: str, name: str) -> int:
     return int(pathlib.Path(f"/proc/{agent.pid}/{file}").read_text().split(name)[1].split()[0])
 
 
-def processor_seconds(agent: Agent) -> float:
-    tasks = pathlib.Path(f"/proc/{agent.pid}/task").glob("*/schedstat")
-    return sum(int(task.read_text().split()[0]) for task in tasks) / 1e9
-
-
 @contextlib.contextmanager
 def measured(agent: Agent, what: str) -> Iterator[None]:
-    begun, used, before = time.monotonic(), processor_seconds(agent), agent.metrics()
+    begun, used, before = time.monotonic(), processor_seconds(agent.pid), agent.metrics()
     yield
+    used = processor_seconds(agent.pid) - used
     after = agent.metrics()
     long, turns = ((after - before)[f"grapevine_turns_{name}"] for name in ("long_total", "total"))
-    tell(f"{what}: {time.monotonic() - begun:.1f} s, {processor_seconds(agent) - used:.1f} s of "
+    tell(f"{what}: {time.monotonic() - begun:.1f} s, {used:.1f} s of "
          f"processor; {long:.0f} of {turns:.0f} turns above 1 ms, the longest of the last minute "
          f"{after['grapevine_turn_longest_seconds'] * 1000:.1f} ms")
 
@@ -113,8 +96,8 @@ def run_size(options: argparse.Namespace) -> None:
             check(memory < 50e6 + count * MEMORY_PER_ENTRY, f"{memory / 1e6:.0f} MB of memory")
             check(disk < 5e6 + count * DISK_PER_ENTRY, f"{disk / 1e6:.0f} MB of disk")
             agent.kill()
-            agent.start(PATIENCE)
-            tell(f"restart: {processor_seconds(agent):.1f} s of processor, at most "
+            agent.start()
+            tell(f"restart: {processor_seconds(agent.pid):.1f} s of processor, at most "
                  f"{proc_number(agent, 'status', 'VmHWM:') * 1024 / 1e6:.0f} MB")
             with measured(agent, "dump"):
                 check(dumped_lines(agent) == count, "all are there")

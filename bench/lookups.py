@@ -9,12 +9,12 @@ import select
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
-from discovery import Request
 from footprint import memory, processor_seconds
 from goals import MISSED
-from harness import Agent
+from harness.agents import Agent
+from harness.discovery import Request
 
 MB_PER_THOUSAND_MAX = 20
 

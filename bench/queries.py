@@ -14,11 +14,11 @@ import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
 # pylint: disable=wrong-import-position
 from goals import MISSED
-from harness import Agent, agents, all_see, cluster
+from harness.agents import Agent, agents, all_see, cluster
 
 # The run includes the wait for the last answer, so it cannot reach the whole rate.
 RATE_SHARE_MIN = 0.95

@@ -40,13 +40,14 @@ import time
 from collections.abc import Callable, Iterator
 from multiprocessing.connection import Connection
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
-from daemons import NO_DEATHS, end_with_parent
-from discovery import Request
 from footprint import processor_seconds
 from goals import MISSED
-from harness import KEY, Agent, Failed, wait_until
+from harness.agents import KEY, Agent
+from harness.daemons import NO_DEATHS, end_with_parent
+from harness.discovery import Request
+from harness.waiting import Failed, eventually
 
 USER_SECONDS_MAX, PEAK_MB_MAX, DNS_P99_MS_MAX = 0.2, 100, 10
 BOUNDED_READERS = 200  # Of each kind. Each further reader may add the cost of its socket:
@@ -441,7 +442,7 @@ def measure_row(service: Service, count: int, change_count: int, rate: int) -> l
         # A new daemon, because memory that an earlier row has freed would hide growth.
         daemon = stack.enter_context(new_daemon(f"read{count}", service.hosts, "--consul-bind",
                                                 "127.0.0.1:0", "--dns-bind", "127.0.0.1:0"))
-        wait_until(lambda: service.is_current_at(daemon), TIMEOUT_SECONDS, "all are listed")
+        eventually(lambda: service.is_current_at(daemon), "all are listed", TIMEOUT_SECONDS)
         Request(daemon, "catalog/services").answer()  # Waits until the lists have settled.
         dns = stack.enter_context(dns_client(daemon.run_file["dns"], rate))
         background, base_mb = measure_background(daemon, dns), memory_mb(daemon.pid, "VmRSS")

@@ -7,8 +7,6 @@ import contextlib
 import http.client
 import json
 import pathlib
-import re
-import signal
 import socket
 import sys
 import time
@@ -16,84 +14,55 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE / "peers"), str(HERE.parent / "tests" / "system")]
+sys.path[:0] = [str(HERE / "peers"), str(HERE.parent / "tests")]
 
 # pylint: disable=wrong-import-position
-from daemons import BINARY
-from harness import KEY
-from sidebyside.processes import Process  # type: ignore[import]
+from harness.agents import KEY, Agent, all_see
+from harness.daemons import BINARY
+from harness.networks import Network
+from harness.waiting import Failed
+from sidebyside import web  # type: ignore[import]
+from sidebyside.bad_day.hosts import Host  # type: ignore[import]
 from sidebyside.reactor import Reactor  # type: ignore[import]
-from sidebyside.trouble import Trouble  # type: ignore[import]
-from networks import Namespace, Network
 
-PROGRAM = pathlib.Path(BINARY).resolve()
 HTTP, GOSSIP_PORT = "127.0.0.1:9470", 9471
 SEEDS = 3
 PATIENCE_SECONDS = 60
-LENGTH = re.compile(rb"content-length: *(\d+)", re.IGNORECASE)
 
 
 def request(method: str, path: str, body: object = None) -> bytes:
-    content = b"" if body is None else json.dumps(body).encode()
-    return (f"{method} /v1/overlays/bench{path} HTTP/1.1\r\nHost: localhost\r\n"
-            f"Content-Type: application/json\r\nContent-Length: {len(content)}\r\n\r\n"
-            ).encode() + content
+    return web.request(method, f"/v1/overlays/bench{path}", body)
 
 
-class Host:
-    """`h1`, `h2`, ...: a namespace, its cable to the bridge, and the processes in it."""
+class Member(Agent):
+    """The daemon of a host."""
 
-    def __init__(self, network: Any, folder: pathlib.Path, number: int, profile: str) -> None:
-        self.name, self.folder = f"h{number}", folder / f"h{number}"
-        self.folder.mkdir()
-        self._network, self._port = network, f"port{number}"
-        self._namespace = Namespace()
-        self.address = f"10.77.0.{number}"
-        network.connect(self._namespace, f"{self.address}/24")
-        seeds = [word for seed in range(1, SEEDS + 1)
-                 for word in ("--seed", f"10.77.0.{seed}:{GOSSIP_PORT}")]
-        self._arguments = ["agent", "--state", self.state, "--name", self.name, "--http-bind",
-                           HTTP, "--overlay", "bench", "--key", KEY, "--profile", profile,
-                           "--bind", f"{self.address}:{GOSSIP_PORT}", *seeds]
-        self.daemon: Any = None
-        self._processes: list[Any] = []
+    def __init__(self, host: Any, profile: str) -> None:
+        seeds = (f"--seed=10.0.0.{seed}:{GOSSIP_PORT}" for seed in range(1, SEEDS + 1))
+        super().__init__("--name", host.name, "--overlay", "bench", "--key", KEY, "--profile",
+                         profile, "--bind", f"{host.address}:{GOSSIP_PORT}", *seeds,
+                         overlay="bench", folder=host.folder, prefix=host.enter)
+        self._host, self.name, self.address, self.http_bind = host, host.name, host.address, HTTP
 
-    @property
-    def state(self) -> pathlib.Path:
-        return self.folder / "state"
-
-    def run(self, *command: object) -> Any:
-        """Starts a program on this host."""
-        self._processes.append(Process([*self._namespace.enter, *command], self.folder))
-        return self._processes[-1]
-
-    def start(self) -> None:
-        self.daemon = self.run(PROGRAM, *self._arguments)
-
-    def stop(self, number: int) -> None:
-        """Ends the daemon, and returns when it has ended."""
-        if number == signal.SIGKILL:
-            self.daemon.kill()
-        else:
-            self.daemon.ask_to_end()
-        self.daemon.reap()
+    def spawn(self, *command: object) -> Any:
+        """Starts another program on its host."""
+        return self._host.start(".", command)
 
     def run_service(self, name: str, port: int = 80, *program: str) -> Any:
         """`grapevine service run`, by default with a program that never ends by itself."""
-        return self.run(PROGRAM, "service", "run", name, "--id", "program", "--port", port,
-                        "--url", f"http://{HTTP}", "--token-file", self.state / "token",
-                        *(program or ("--", "sleep", "infinity")))
+        return self.spawn(BINARY, "service", "run", name, "--id", "program", "--port", port,
+                          "--url", f"http://{HTTP}", "--token-file", self.state / "token",
+                          *(program or ("--", "sleep", "infinity")))
 
     @contextlib.contextmanager
     def silent(self) -> Iterator[None]:
-        """Its cable ends nowhere: packets in both directions are lost, and nobody is told."""
-        self._network.ip("link", "set", self._port, "nomaster")
+        self._host.unplug()
         try:
             yield
         finally:
-            self._network.ip("link", "set", self._port, "master", "bridge")
+            self._host.plug_in()
 
-    def connect(self) -> socket.socket | None:
+    def open_socket(self) -> socket.socket | None:
         """To the API; nothing if the daemon does not listen."""
         stream = socket.socket(socket.AF_UNIX)
         try:
@@ -103,47 +72,28 @@ class Host:
             return None
         return stream
 
-    def ask(self, path: str, method: str = "GET", body: object = None) -> str:
+    def connect(self, timeout: float = PATIENCE_SECONDS) -> http.client.HTTPConnection:
+        if not (stream := self.open_socket()):
+            raise Failed(f"{self.name} does not answer: {self.log()}")
+        stream.settimeout(timeout)
         connection = http.client.HTTPConnection("localhost")
-        stream = self.connect()
-        if stream is None:
-            raise Trouble(f"{self.name} does not answer: {self.daemon.last_words()}")
-        with stream:
-            connection.sock = stream
-            connection.request(method, path, None if body is None else json.dumps(body),
-                               {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            text = response.read().decode()
-        if response.status >= 300:
-            raise Trouble(f"{self.name}: {method} {path}: {text}")
-        return text
+        connection.sock = stream
+        return connection
 
-    def overlay(self, path: str = "") -> Any:
-        return json.loads(self.ask("/v1/overlays/bench" + path))
-
-    def register(self, name: str, instance: str, **more: object) -> None:
-        self.ask(f"/v1/overlays/bench/services/{instance}", "PUT",
-                 {"name": name, "port": 80, **more})
-
-    def sent_bytes(self) -> float:
-        return sum(float(line.rpartition(" ")[2]) for line in self.ask("/metrics").splitlines()
-                   if line.startswith("grapevine_sent_bytes_total"))
-
-    def end(self) -> None:
-        for process in self._processes:
-            process.kill()
-            process.reap()
-        self._namespace.end()
+    def change(self, method: str, instance: str, **body: object) -> None:
+        answer = self.ask_overlay(method, f"/services/{instance}", body or None)
+        if answer.status >= 300:
+            raise Failed(f"{self.name}: {method} {instance}: {answer.text}")
 
 
 class Answers:
-    """The answers on one connection to a daemon, in order."""
+    """The answers on one connection to a daemon, which has one open request at most."""
 
-    def __init__(self, reactor: Any, host: Host, take: Callable[[int, int, bytes], None],
+    def __init__(self, reactor: Any, host: Member, take: Callable[[int, int, bytes], None],
                  on_close: Callable[[], None] | None = None) -> None:
         self._received = b""
         self._take = take
-        stream = host.connect()
+        stream = host.open_socket()
         self.connection: Any = stream and reactor.add(stream, self._read, on_close)
 
     @property
@@ -151,15 +101,9 @@ class Answers:
         return bool(self.connection and self.connection.is_open)
 
     def _read(self, now: int, data: bytes) -> None:
-        self._received += data
-        while (end := self._received.find(b"\r\n\r\n") + 4) > 3:
-            length = LENGTH.search(self._received, 0, end)
-            until = end + (int(length[1]) if length else 0)
-            if len(self._received) < until:
-                return
-            body, status = self._received[end:until], int(self._received[9:12])
-            self._received = self._received[until:]
-            self._take(now, status, body)
+        answer, self._received = web.take_answer(self._received + data)
+        if answer:
+            self._take(now, answer.status, answer.body)
 
 
 class Listing:
@@ -169,7 +113,7 @@ class Listing:
     comes after. `history`: times and instances; None: the daemon did not answer from then on.
     """
 
-    def __init__(self, reactor: Any, host: Host, name: str) -> None:
+    def __init__(self, reactor: Any, host: Member, name: str) -> None:
         self.host = host
         self.history: list[tuple[int, frozenset[str] | None]] = []
         self._reactor, self.name = reactor, name
@@ -237,38 +181,36 @@ class Listing:
                    in enumerate(self.history[:-1]) if listed is None and at >= since)
 
 
-class Cluster:
+class Cluster(contextlib.ExitStack):
     """Hosts that all know each other. Nothing of it remains after the `with`."""
 
     def __init__(self, folder: pathlib.Path, count: int, profile: str) -> None:
+        super().__init__()
         self.reactor = Reactor()
         self.profile = profile
         self._folder, self._network = folder, Network()
-        self.hosts: list[Host] = []
+        self.callback(self._network.end)
+        self.callback(self.reactor.close)
+        self.hosts: list[Member] = []
         for _ in range(count):
             self.add_host()
 
-    def add_host(self) -> Host:
-        host = Host(self._network, self._folder, len(self.hosts) + 1, self.profile)
-        self.hosts.append(host)
-        host.start()
-        return host
+    def add_host(self) -> Member:
+        host = Host(f"h{len(self.hosts) + 1}", self._network, self._folder)
+        self.callback(host.end)
+        member = Member(host, self.profile).start()
+        self.callback(member.kill)
+        self.hosts.append(member)
+        return member
 
     def wait(self, condition: Callable[[], bool], what: str,
              seconds: float = PATIENCE_SECONDS, often: float = 0.005) -> None:
         if not self.reactor.run_until(condition, seconds, often):
-            raise Trouble(f"not within {seconds} s: {what}")
+            raise Failed(f"not within {seconds} s: {what}")
 
     def wait_for_all(self) -> None:
         """Until all see each other."""
-        def is_complete(host: Host) -> bool:
-            try:
-                return host.overlay()["members_alive"] == len(self.hosts)
-            except Trouble:
-                return False
-
-        self.wait(lambda: all(is_complete(host) for host in self.hosts), "all see each other",
-                  often=0.1)
+        all_see({host.name: host for host in self.hosts})
 
     @contextlib.contextmanager
     def listings(self, name: str) -> Iterator[list[Listing]]:
@@ -279,12 +221,3 @@ class Cluster:
         finally:
             for listing in found:
                 listing.close()
-
-    def __enter__(self) -> "Cluster":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.reactor.close()
-        for host in self.hosts:
-            host.end()
-        self._network.end()

@@ -11,12 +11,11 @@ import dataclasses
 import pathlib
 import random
 import re
-import signal
 import sys
 import time
 from typing import Any
 
-from service_hosts import HERE, PATIENCE_SECONDS, PROGRAM, Cluster, Host
+from service_hosts import HERE, PATIENCE_SECONDS, Cluster, Member
 
 sys.path.append(str(HERE.parent / "examples" / "haproxy"))
 
@@ -50,8 +49,8 @@ class Proxy:
         self._folder = host.folder
         self._running = {each: self._serve(each) for each in self._servers}
         copy_example(host.folder, str(host.folder / "web.sock"))
-        render = host.run(PROGRAM, "render", "--config", "render.toml", "--state", "render",
-                          "--url", f"unix:{host.state}/api.sock")
+        render = host.spawn(host.program, "render", "--config", "render.toml", "--state", "render",
+                            "--url", f"unix:{host.state}/api.sock")
         file = host.folder / "haproxy.cfg"
         cluster.wait(lambda: file.exists() and file.read_text().count(":8080") == 3,
                      "haproxy.cfg has all servers")
@@ -60,11 +59,11 @@ class Proxy:
             render.reap()
             file.write_text(re.sub(":8080", ":8080 check", file.read_text()))
         cluster.reactor.run(1)
-        host.run("haproxy", "-W", "-f", file, "-p", "haproxy.pid")
+        host.spawn("haproxy", "-W", "-f", file, "-p", "haproxy.pid")
         cluster.wait((host.folder / "haproxy.pid").exists, "HAProxy runs")
 
     @staticmethod
-    def _serve(host: Host) -> Any:
+    def _serve(host: Member) -> Any:
         (host.folder / "server.cfg").write_text(SERVER)
         return host.run_service("web", 8080, "--tcp", "--", "haproxy", "-f", "server.cfg")
 
@@ -105,7 +104,7 @@ class Proxy:
             await asyncio.sleep(0.01)
         return at
 
-    async def _sample(self, host: Host, is_host: bool) -> Sample:
+    async def _sample(self, host: Member, is_host: bool) -> Sample:
         while len(used := await self._used()) < 3:
             await asyncio.sleep(0.1)
         sample, is_over = Sample(), asyncio.Event()
@@ -119,8 +118,7 @@ class Proxy:
             await load
         self._running[host].reap()
         # A host or service that returns again and again gets more time, until its daemon restarts.
-        host.stop(signal.SIGTERM)
-        host.start()
+        host.restart()
         await asyncio.sleep(1)
         self._running[host] = self._serve(host)
         return sample

@@ -21,19 +21,20 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from service_hosts import Answers, Cluster, Host, Listing, request
+from service_hosts import Answers, Cluster, Listing, Member, request
 from service_proxy import SLOW_SECONDS, Proxy
 
 # pylint: disable=wrong-import-position
+from harness.waiting import Failed
 from sidebyside import sandbox  # type: ignore[import]
 from sidebyside.samples import spread  # type: ignore[import]
 from sidebyside.system import Deliveries  # type: ignore[import]
-from sidebyside.trouble import Trouble  # type: ignore[import]
 
 APPLICATION = [sys.executable, "-m", "http.server", "8080", "--directory"]
 CHECK_INTERVAL_SECONDS = 2  # The default of the daemon.
 DOWN_SECONDS = 2  # As long as systemd waits before it starts a daemon that has crashed.
 CHANGES_PER_SECOND = 33
+SENT = "grapevine_sent_bytes_total"
 PROFILE_WITH_GOALS = "fast"
 
 Row = dict[str, Any]
@@ -56,13 +57,13 @@ def wait_for_lists(cluster: Cluster, listings: list[Listing], instances: set[str
     try:
         cluster.wait(lambda: all(listing.listed == instances for listing in listings),
                      "all lists are right")
-    except Trouble as trouble:
+    except Failed as trouble:
         wrong = {listing.host.name: sorted(listing.listed ^ instances) for listing in listings
                  if listing.listed != instances}
         first = next(listing for listing in listings if listing.listed != instances)
-        missing = first.host.overlay(f"/services/{first.name}")["missing"]
+        missing = first.host.get(f"/services/{first.name}")["missing"]
         reasons = {f'{each["host"]}/{each["id"]}': each["reason"] for each in missing}
-        raise Trouble(f"{trouble}: {wrong}; {first.host.name} says {reasons}") from trouble
+        raise Failed(f"{trouble}: {wrong}; {first.host.name} says {reasons}") from trouble
 
 
 def pause(cluster: Cluster, most: float = 0.3) -> None:
@@ -77,8 +78,8 @@ def last_gone(cluster: Cluster, listings: list[Listing], instance: str, since: i
 
     try:
         cluster.wait(lambda: not who_lists(), f"{instance} is gone everywhere")
-    except Trouble as trouble:
-        raise Trouble(f"{trouble}: {' '.join(who_lists())} still list it") from trouble
+    except Failed as trouble:
+        raise Failed(f"{trouble}: {' '.join(who_lists())} still list it") from trouble
     return seconds(max(listing.gone_at(instance, since) or 0 for listing in listings) - since)
 
 
@@ -108,7 +109,7 @@ def measure_killed(cluster: Cluster, size: Size) -> Iterator[Row]:
 def measure_silent(cluster: Cluster, size: Size) -> Iterator[Row]:
     took: list[float] = []
     for host in cluster.hosts:
-        host.register("silent", "silent")
+        host.change("PUT", "silent", port=80)
     everything = {f"{host.name}/silent" for host in cluster.hosts}
     with cluster.listings("silent") as listings:
         for number in range(size.samples):
@@ -130,8 +131,8 @@ def start_applications(cluster: Cluster, name: str, instance: str) -> dict[str, 
     for host in cluster.hosts:
         folder = host.folder / "pages"
         folder.mkdir(exist_ok=True)
-        started[host.name] = host.run(*APPLICATION, folder)
-        host.register(name, instance, port=8080, checks=[{"type": "http", "target": "/"}])
+        started[host.name] = host.spawn(*APPLICATION, folder)
+        host.change("PUT", instance, name=name, port=8080, checks=[{"type": "http", "target": "/"}])
     return started
 
 
@@ -140,7 +141,7 @@ def measure_checked(cluster: Cluster, size: Size, service: str, what: str, numbe
     """All applications get the signal within some seconds, each at a time of its own."""
     took: list[float] = []
     # Without a healthy instance, those that hang would stay listed as a last resort.
-    cluster.hosts[0].register(service, "healthy")
+    cluster.hosts[0].change("PUT", "healthy", name=service, port=80)
     healthy = f"{cluster.hosts[0].name}/healthy"
     with cluster.listings(service) as listings:
         while len(took) < size.samples:
@@ -156,7 +157,7 @@ def measure_checked(cluster: Cluster, size: Size, service: str, what: str, numbe
             took += [last_gone(cluster, listings, f"{name}/{instance}", since)
                      for name, since in begun.items()]
             for host in cluster.hosts:
-                host.ask(f"/v1/overlays/bench/services/{instance}", "DELETE")
+                host.change("DELETE", instance)
                 running[host.name].kill()
                 running[host.name].reap()
     yield row(what, took[:size.samples], goal)
@@ -175,7 +176,7 @@ def measure_hung(cluster: Cluster, size: Size) -> Iterator[Row]:
 
 def measure_haproxy(cluster: Cluster, size: Size, is_rendered: bool = True) -> Iterator[Row]:
     if len(cluster.hosts) < 4:
-        raise Trouble("it takes 4 hosts")
+        raise Failed("it takes 4 hosts")
     proxy = Proxy(cluster, is_rendered)
     for is_host, death in ((False, "instance killed"), (True, "host silent")):
         what = f"HAProxy {'rendered' if is_rendered else 'alone'}, {death}"
@@ -191,18 +192,18 @@ def measure_haproxy_alone(cluster: Cluster, size: Size) -> Iterator[Row]:
 
 # -- Restarts of daemons --------------------------------------------------------------------------
 
-def restart(cluster: Cluster, listings: list[Listing], hosts: list[Host], number: int,
+def restart(cluster: Cluster, listings: list[Listing], hosts: list[Member], number: int,
             meanwhile: Callable[[], None] = lambda: None) -> int:
     """Returns when it began. Ends when all answer again."""
     begun = time.monotonic_ns()
     for host in hosts:
-        host.daemon.signal(number)
-    cluster.wait(lambda: all(host.daemon.has_ended() for host in hosts) and
+        host.process.send_signal(number)
+    cluster.wait(lambda: all(host.process.poll() is not None for host in hosts) and
                  all(listing.history[-1][1] is None for listing in listings
                      if listing.host in hosts), "the daemons end")
     meanwhile()
     for host in hosts:
-        host.start()
+        host.launch()
 
     def is_back() -> bool:
         for listing in listings:
@@ -216,7 +217,7 @@ def restart(cluster: Cluster, listings: list[Listing], hosts: list[Host], number
 def measure_restarts(cluster: Cluster, size: Size, number: int) -> Iterator[Row]:
     """Three instances on each host: without a check, with an HTTP check, and a program."""
     for host in cluster.hosts:
-        host.register("steady", "plain")
+        host.change("PUT", "plain", name="steady", port=80)
     running = {host.name: host.run_service("steady") for host in cluster.hosts}
     start_applications(cluster, "steady", "checked")
     everything = {f"{host}/{kind}" for host in running for kind in ("plain", "program", "checked")}
@@ -277,7 +278,7 @@ def measure_ended(cluster: Cluster, listings: list[Listing], running: dict[str, 
 class Writer:
     """Registers instances on one host, one after the other."""
 
-    def __init__(self, cluster: Cluster, host: Host) -> None:
+    def __init__(self, cluster: Cluster, host: Member) -> None:
         self.accepted = 0
         self._waiting: list[bytes] = []
         self._answers = Answers(cluster.reactor, host, self._take)
@@ -294,25 +295,25 @@ class Writer:
 
     def _take(self, _now: int, status: int, body: bytes) -> None:
         if status != 200:
-            raise Trouble(f"not registered: {body.decode()}")
+            raise Failed(f"not registered: {body.decode()}")
         self.accepted += 1
         del self._waiting[0]
         if self._waiting:
             self._answers.connection.send(self._waiting[0])
 
 
-def follow(cluster: Cluster, host: Host, feed: Callable[[int, bytes], None]) -> Any:
+def follow(cluster: Cluster, host: Member, feed: Callable[[int, bytes], None]) -> Any:
     """The stream of all changes of services."""
-    connection = cluster.reactor.add(host.connect(), feed)
+    connection = cluster.reactor.add(host.open_socket(), feed)
     connection.send(request("GET", "/events?events=0&service=*"))
     return connection
 
 
 def sent_per_second(cluster: Cluster, work: Callable[[], None]) -> float:
     """Bytes of a host, on average."""
-    before, begun = sum(host.sent_bytes() for host in cluster.hosts), time.monotonic()
+    before, begun = sum(host.metrics()[SENT] for host in cluster.hosts), time.monotonic()
     work()
-    sent = sum(host.sent_bytes() for host in cluster.hosts) - before
+    sent = sum(host.metrics()[SENT] for host in cluster.hosts) - before
     return sent / (time.monotonic() - begun) / len(cluster.hosts)
 
 
@@ -354,20 +355,20 @@ def measure_rollout(cluster: Cluster, size: Size) -> Iterator[Row]:
     yield row("idle: sent by a host each second", [idle / 1000], None, "kB")
 
 
-def memory_of(host: Host) -> tuple[float, float]:
+def memory_of(host: Member) -> tuple[float, float]:
     """MB resident, and the part of it that is not code from files."""
-    status = pathlib.Path(f"/proc/{host.daemon.pid}/status").read_text()
+    status = pathlib.Path(f"/proc/{host.pid}/status").read_text()
     resident, private = (int(status.split(name)[1].split()[0]) / 1024
                          for name in ("VmRSS:", "RssAnon:"))
     return resident, private
 
 
-def add_newcomer(cluster: Cluster, services: int, size: Size) -> Host:
+def add_newcomer(cluster: Cluster, services: int, size: Size) -> Member:
     """A host whose daemon starts now. Returns when it has settled."""
     host = cluster.add_host()
     cluster.wait_for_all()
     cluster.wait(lambda: sum(service["instances"] for service in
-                             host.overlay("/services")["services"]) == services,
+                             host.get("/services")["services"]) == services,
                  "the new host has all services", often=0.5)
     cluster.reactor.run(3 * size.seconds)
     return host
@@ -448,7 +449,7 @@ def main() -> int:
                     rows.append(found)
                     if not options.json:
                         print(line_of(found), flush=True)
-            except Trouble as trouble:
+            except Failed as trouble:
                 troubles += 1
                 print(f"{profile}, {name}: {trouble}", file=sys.stderr)
     if options.json:

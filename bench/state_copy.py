@@ -9,15 +9,17 @@ import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
 # pylint: disable=wrong-import-position
-from harness import Agent, agents, all_see, cluster, wait_until
+from harness.agents import Agent, agents, all_see, cluster
+from harness.waiting import eventually
 from state_return import write
 
 
 def wait_for_keys(agent: Agent, count: int) -> None:
-    wait_until(lambda: agent.counters()["state_cells"] >= count, 900, "the host has all keys")
+    eventually(lambda: agent.counters()["state_cells"] >= count, "the host has all keys", 900,
+               pause=0.05)
 
 
 def main() -> None:

@@ -10,11 +10,12 @@ import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
 
 # pylint: disable=wrong-import-position
 from goals import MISSED
-from harness import Agent, Failed, agents, all_see, cluster, end, wait_until
+from harness.agents import Agent, agents, all_see, cluster, end
+from harness.waiting import Failed, eventually
 
 GOAL_S = 10
 # Keys and bytes of each value. The last two rows have enough keys to cause a copy by their number.
@@ -49,7 +50,7 @@ def wait_for(agent: Agent, keys: list[str], value: str) -> None:
                 right += 1
         return True
 
-    wait_until(has_all, 900, "the host serves all values")
+    eventually(has_all, "the host serves all values", 900, pause=0.02)
 
 
 def measure(count: int, size: int) -> bool:

@@ -6,7 +6,7 @@ import sys
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent.parent / "tests" / "system")]
+sys.path[:0] = [str(HERE), str(HERE.parent.parent / "tests")]
 
 # pylint: disable=wrong-import-position
 from sidebyside import calls, command, msgpack, page, report, samples, web

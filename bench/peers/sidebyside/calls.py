@@ -18,8 +18,8 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from harness.waiting import Failed
 from sidebyside import measures, native
-from sidebyside.trouble import Trouble
 
 RATES = (300, 10)
 PUBLISHER = 1  # Not the seed.
@@ -66,16 +66,16 @@ def recording(pids: Iterable[int], data: pathlib.Path) -> Iterator[None]:
             for end in (commands, command, answer):
                 os.close(end)
     if not has_begun:
-        raise Trouble(f"perf cannot record system calls; it needs root and tracefs: {said.strip()}")
+        raise Failed(f"perf cannot record system calls; it needs root and tracefs: {said.strip()}")
     if "lost" in said.lower():
-        raise Trouble(f"perf lost samples; try it on a quiet machine: {said.strip()}")
+        raise Failed(f"perf lost samples; try it on a quiet machine: {said.strip()}")
 
 
 def read_samples(data: pathlib.Path) -> str:
     done = subprocess.run(["perf", "script", f"--input={data}", "--fields=pid,time,trace"],
                           capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        raise Trouble(f"perf cannot read its record: {done.stderr.strip()}")
+        raise Failed(f"perf cannot read its record: {done.stderr.strip()}")
     data.unlink()
     return done.stdout
 
@@ -99,7 +99,7 @@ def fill_retention(system: Any) -> None:
         for _ in range(FILL_BATCH):
             system.publish(PUBLISHER)
         if not measures.wait_for_copies(system, FILL_BATCH * system.count, measures.LATE_SECONDS):
-            raise Trouble("events were lost while the retention was filled")
+            raise Failed("events were lost while the retention was filled")
         system.deliveries.take()
 
 
@@ -115,7 +115,7 @@ def observe(system: Any, rate: int, seconds: float) -> tuple[Window, dict[str, A
         published = len(measures.publish_steadily(system, rate, seconds, random.Random(),
                                                   [PUBLISHER])[0])
         if not measures.wait_for_copies(system, published * system.count, measures.LATE_SECONDS):
-            raise Trouble(f"events were lost at {rate} a second")
+            raise Failed(f"events were lost at {rate} a second")
     else:
         system.reactor.run(seconds)
     ended, after = time.monotonic(), system.allocations()
@@ -137,7 +137,7 @@ def calls(system: Any, settle_seconds: float, seconds: float) -> dict[str, Any]:
     counted = count_calls(read_samples(data), [window for window, _ in observed], pids[PUBLISHER],
                           call_names())
     if not counted[0]["receivers"]:
-        raise Trouble("perf recorded no system call of the members")
+        raise Failed("perf recorded no system call of the members")
     return {"members": system.count, "steps": [
         {**step, "calls": {role: dict(names.most_common()) for role, names in by_role.items()}}
         for (_, step), by_role in zip(observed, counted)]}

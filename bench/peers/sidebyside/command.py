@@ -13,9 +13,9 @@ import subprocess
 import sys
 import time
 
+from harness.waiting import Failed
 from sidebyside import calls, measures, page, plan, report, sandbox, services, tails
 from sidebyside.system import MEASURES, SERVICES, TAILS
-from sidebyside.trouble import Trouble
 
 SYSTEMS = {
     "grapevine": "grapevine.Grapevine",
@@ -208,7 +208,7 @@ class Comparison:
         try:
             entry["values"] = self._measure(name, rate, system, cluster.run)
             system.check_health()
-        except (Trouble, OSError) as trouble:
+        except (Failed, OSError) as trouble:
             tell(f"{title}: {name} failed: {trouble}")
             entry["trouble"] = str(trouble)
         entry["load_after"] = os.getloadavg()

@@ -8,10 +8,10 @@ import gc
 import random
 import time
 
+from harness.waiting import Failed
 from sidebyside.processes import idle_seconds_per_core
 from sidebyside.samples import milliseconds, spread
 from sidebyside.system import PAYLOAD_BYTES
-from sidebyside.trouble import Trouble
 
 ATTACH_OFTEN_SECONDS = 0.02
 RATE_KEPT_MIN = 0.95
@@ -35,8 +35,8 @@ def join(system):
                                     ATTACH_OFTEN_SECONDS):
         system.check_health()
         missing = sum(system.count - len(alive) for alive in system.alive)
-        raise Trouble(f"not everybody lists everybody after {system.join_seconds_max} s: "
-                      f"{missing} entries are missing")
+        raise Failed(f"not everybody lists everybody after {system.join_seconds_max} s: "
+                     f"{missing} entries are missing")
     each = [milliseconds(at - system.last_spawn_at) for at in system.complete_at]
     return {"last_ms": max(each), "each_ms": each,
             "false_deaths": len(system.false_deaths_since(0)),
@@ -92,8 +92,8 @@ def until_all_know(system, victim, at):
     after = [milliseconds(system.gone_at[index][victim] - at)
              for index in system.survivors() if victim in system.gone_at[index]]
     if not is_complete:
-        raise Trouble(f"{len(after)} of {len(system.survivors())} know of a dead member "
-                      f"after {system.detect_seconds_max} s")
+        raise Failed(f"{len(after)} of {len(system.survivors())} know of a dead member "
+                     f"after {system.detect_seconds_max} s")
     return {"first_ms": min(after), "last_ms": max(after), "each_ms": after}
 
 
@@ -113,7 +113,7 @@ def warm_up(system):
         arrived, _ = system.deliveries.take()
         if all(set(arrived.get(number, ())) == members for number in published):
             return
-    raise Trouble(f"events do not reach all members within {WARM_UP_SECONDS} s")
+    raise Failed(f"events do not reach all members within {WARM_UP_SECONDS} s")
 
 
 def prepare_events(system, settle_seconds, publishers=None):

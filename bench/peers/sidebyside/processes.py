@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-from daemons import environment
+from harness.daemons import environment
 
 END_SECONDS = 10
 LAST_WORDS_BYTES = 400

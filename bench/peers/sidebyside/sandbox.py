@@ -18,7 +18,8 @@ import subprocess
 import sys
 import tempfile
 
-from sidebyside.trouble import Trouble
+from harness.daemons import end_with_parent
+from harness.waiting import Failed
 
 MEMBERS_MAX = 200
 USER_FIRST = 30001
@@ -67,7 +68,6 @@ def run_inside(script, arguments):
         namespaces = ["--user", "--map-root-user", *namespaces]
     with tempfile.TemporaryDirectory(prefix="gv-peers-", ignore_cleanup_errors=True) as folder:
         os.chmod(folder, 0o711)  # Members are other users.
-        from daemons import end_with_parent  # pylint: disable=import-outside-toplevel
         inside = subprocess.Popen(
             ["unshare", *namespaces, sys.executable, "-B", str(script), "--inside", folder,
              *arguments], preexec_fn=end_with_parent)
@@ -86,7 +86,7 @@ def run_inside(script, arguments):
 def _call(*command, text=None):
     done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        raise Trouble(f"{' '.join(command)}: {done.stderr.strip()}")
+        raise Failed(f"{' '.join(command)}: {done.stderr.strip()}")
     return done.stdout
 
 
@@ -119,7 +119,7 @@ class Sandbox:
         The kernel walks the rules for each datagram, so a system without TCP goes without them.
         """
         if count > MEMBERS_MAX:
-            raise Trouble(f"at most {MEMBERS_MAX} members fit on {NETWORK}")
+            raise Failed(f"at most {MEMBERS_MAX} members fit on {NETWORK}")
         if not self.has_users:
             return
         lines = []

@@ -17,9 +17,9 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from harness.waiting import Failed
 from sidebyside import measures
 from sidebyside.samples import milliseconds, spread
-from sidebyside.trouble import Trouble
 from sidebyside.web import Answer, Client
 
 SERVERS = 3
@@ -96,10 +96,10 @@ class Directory:
         begun = self.send(host, request)
         self._system.reactor.run_until(lambda: self._answered, PATIENCE_SECONDS)
         if self._answered is None:
-            raise Trouble(f"member {host} does not answer within {PATIENCE_SECONDS} s")
+            raise Failed(f"member {host} does not answer within {PATIENCE_SECONDS} s")
         at, answer = self._answered
         if answer.status >= 300:
-            raise Trouble(f"member {host} refuses a change: {answer.status} {answer.body!r}")
+            raise Failed(f"member {host} refuses a change: {answer.status} {answer.body!r}")
         return begun, at
 
     def all_show(self, is_right: Callable[[set[str]], bool], seconds: float) -> int | None:
@@ -117,8 +117,8 @@ class Directory:
     def wait_for(self, instance: str, is_listed: bool) -> int:
         at = self.all_show(lambda listed: (instance in listed) == is_listed, PATIENCE_SECONDS)
         if at is None:
-            raise Trouble(f"not all members {'list' if is_listed else 'drop'} an instance "
-                          f"within {PATIENCE_SECONDS} s: {self._system.last_words()}")
+            raise Failed(f"not all members {'list' if is_listed else 'drop'} an instance "
+                         f"within {PATIENCE_SECONDS} s: {self._system.last_words()}")
         return at
 
     def registration(self, has_check: bool = False) -> tuple[str, bytes]:
@@ -155,8 +155,8 @@ def watching(system: Any, name: str = NAME) -> Iterator[Directory]:
     measures.settle(system, system.options.settle)
     with contextlib.closing(Directory(system, name)) as directory:
         if directory.all_show(lambda _: True, PATIENCE_SECONDS) is None:
-            raise Trouble(f"not all members answer a read within {PATIENCE_SECONDS} s: "
-                          f"{system.last_words()}")
+            raise Failed(f"not all members answer a read within {PATIENCE_SECONDS} s: "
+                         f"{system.last_words()}")
         if not directory.watches[0].listed:
             # Each client's first change also connects it to the servers.
             for host in clients(system):
@@ -257,7 +257,7 @@ def ask_with_dnsperf(system: Any, host: int, seconds: float) -> Values:
     address, name = system.sandbox.address(host), f"{DNS_NAME}.service.{system.dns_domain}"
     if not system.reactor.run_until(lambda: count_records(address, name) == DNS_INSTANCES,
                                     PATIENCE_SECONDS, RETRY_SECONDS):
-        raise Trouble(f"member {host} does not answer {name} with {DNS_INSTANCES} addresses")
+        raise Failed(f"member {host} does not answer {name} with {DNS_INSTANCES} addresses")
     questions = system.life / "questions"
     questions.write_text(f"{name} A\n" * 10_000)
     used, own = system.cpu_seconds(), children_seconds()
@@ -268,7 +268,7 @@ def ask_with_dnsperf(system: Any, host: int, seconds: float) -> Values:
     found = [re.search(rf"{label}\s+([\d.]+)", done.stdout)
              for label in ("NOERROR", r"Run time \(s\):", "Queries lost:")]
     if done.returncode != 0 or not all(found):
-        raise Trouble(f"dnsperf got no answers: {done.stderr.strip()} {done.stdout[-400:]}")
+        raise Failed(f"dnsperf got no answers: {done.stderr.strip()} {done.stdout[-400:]}")
     answered, elapsed, lost = (float(match[1]) for match in found if match)
     return {"per_second": round(answered / elapsed), "per_core_second": round(answered / used),
             "lost": int(lost), "members_cpu_seconds": round(used, 3),

@@ -16,9 +16,9 @@ import shutil
 import subprocess
 import time
 
+from harness.waiting import Failed
 from sidebyside.processes import Process, cost, cpu_seconds
 from sidebyside.reactor import Reactor
-from sidebyside.trouble import Trouble
 
 PAYLOAD_BYTES = 64
 MARKER = re.compile(rb"~([0-9a-f]{8})~")
@@ -258,7 +258,7 @@ class System:
             return all(self._changes[index] for index in indexes)
 
         if not self.reactor.run_until(is_attached, READY_SECONDS):
-            raise Trouble(f"not ready within {READY_SECONDS} s: {self.last_words()}")
+            raise Failed(f"not ready within {READY_SECONDS} s: {self.last_words()}")
 
     def subscribe(self):
         def is_subscribed():
@@ -268,7 +268,7 @@ class System:
             return all(self._events[index] for index in self.survivors())
 
         if not self.reactor.run_until(is_subscribed, READY_SECONDS):
-            raise Trouble(f"no streams of events within {READY_SECONDS} s")
+            raise Failed(f"no streams of events within {READY_SECONDS} s")
 
     def unsubscribe(self):
         self.is_warm = False
@@ -299,7 +299,7 @@ class System:
         if publisher is None or not publisher.is_open:
             publisher = self._publishers[index] = self.open_publisher(index)
             if publisher is None:
-                raise Trouble(f"member {index} takes no connection: {self.last_words(index)}")
+                raise Failed(f"member {index} takes no connection: {self.last_words(index)}")
         self._events_numbered += 1
         publisher.send(self.request_to_publish(payload_of(self._events_numbered)))
         return self._events_numbered
@@ -329,7 +329,7 @@ class System:
     def check_health(self):
         for index, process in enumerate(self.processes):
             if process and process.has_ended_by_itself():
-                raise Trouble(f"member {index} ended by itself: {self.last_words(index)}")
+                raise Failed(f"member {index} ended by itself: {self.last_words(index)}")
 
     def last_words(self, index=0):
         process = self.processes[index]

@@ -5,9 +5,9 @@ Faults are made where packets arrive (see sandbox.py), so that no sender is told
 
 import time
 
+from harness.waiting import Failed
 from sidebyside import measures
 from sidebyside.samples import milliseconds, spread
-from sidebyside.trouble import Trouble
 
 HEAL_SECONDS_MAX = 180
 NOTICE_SECONDS_MAX = 20  # A shorter partition goes on until all have noticed it.
@@ -19,7 +19,7 @@ def wait_for_full_lists(system, since):
     """How long it takes from `since` until everybody lists everybody."""
     if not system.reactor.run_until(system.everybody_lists_everybody, HEAL_SECONDS_MAX,
                                     measures.ATTACH_OFTEN_SECONDS):
-        raise Trouble(f"not everybody lists everybody {HEAL_SECONDS_MAX} s after the fault")
+        raise Failed(f"not everybody lists everybody {HEAL_SECONDS_MAX} s after the fault")
     return milliseconds(max(0, *(system.complete_at[index] - since
                                  for index in system.survivors())))
 

@@ -5,7 +5,7 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from sidebyside.trouble import Trouble
+from harness.waiting import Failed
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,7 +53,7 @@ class Client:
         self.connection = system.reactor.connect(system.sandbox.address(index), system.http_port,
                                                  self._read)
         if self.connection is None:
-            raise Trouble(f"member {index} takes no connection: {system.last_words(index)}")
+            raise Failed(f"member {index} takes no connection: {system.last_words(index)}")
 
     def _read(self, now: int, data: bytes) -> None:
         answer, self._received = take_answer(self._received + data)

@@ -10,12 +10,12 @@ from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import Any
 
+from harness.waiting import Failed
 from sidebyside import sandbox
 from sidebyside.bad_day import day, table
 from sidebyside.bad_day.products import PRODUCTS
 from sidebyside.bad_day.rows import ROWS
 from sidebyside.command import commit, machine, save, tell
-from sidebyside.trouble import Trouble
 
 FLAG = "--bad-day"
 
@@ -78,7 +78,7 @@ def compare(options: argparse.Namespace) -> int:
                 document["results"].append({"row": name, **dataclasses.asdict(result)})
                 tell(f"{name}: " + "; ".join(f"{system} {table.cell([result], system)}"
                                              for system in options.systems))
-            except Trouble as trouble:
+            except Failed as trouble:
                 document["results"].append({"row": name, "trouble": str(trouble)})
                 tell(f"{name}: not measured: {trouble}")
                 status = 1

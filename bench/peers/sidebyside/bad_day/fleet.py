@@ -8,12 +8,13 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from harness.networks import Network
+from harness.waiting import Failed, eventually
 from sidebyside.bad_day import callers
-from sidebyside.bad_day.hosts import Host, Switch
+from sidebyside.bad_day.hosts import Host
 from sidebyside.bad_day.judge import Absence, Caller
 from sidebyside.bad_day.products import NGINX_EXAMPLE, Product
 from sidebyside.processes import Process
-from sidebyside.trouble import Trouble
 
 NAMES = ("seed1", "seed2", "seed3", "web1", "web2", "web3", "front")
 PATIENCE_SECONDS = 90
@@ -42,10 +43,11 @@ class Fleet:
 
     def __init__(self, product: Product, instances: int, folder: Path,
                  resources: contextlib.ExitStack) -> None:
-        switch = resources.enter_context(contextlib.closing(Switch()))
-        self._hosts = [
-            resources.enter_context(contextlib.closing(Host(name, number, switch, folder)))
-            for number, name in enumerate(NAMES, 1)]
+        network = Network()
+        resources.callback(network.end)
+        self._hosts = [Host(name, network, folder) for name in NAMES]
+        for host in self._hosts:
+            resources.callback(host.end)
         self._seeds = self._hosts[:3]
         self.web, self.front = self._hosts[3:3 + instances], self._hosts[-1]
         self.product = product
@@ -119,8 +121,8 @@ class Fleet:
         for host in self._hosts:
             for process in host.processes:
                 if process.has_ended_by_itself():
-                    raise Trouble(f"{self.product.name}: the {process.folder.name} of {host.name} "
-                                  f"has ended: {process.last_words()}")
+                    raise Failed(f"{self.product.name}: the {process.folder.name} of {host.name} "
+                                 f"has ended: {process.last_words()}")
 
     def _wait_for_port(self, host: Host, port: int) -> None:
         def accepts() -> bool:
@@ -129,9 +131,7 @@ class Fleet:
         self._wait(accepts, f"{host.name} listens on port {port}")
 
     def _wait(self, condition: Callable[[], object], what: str) -> None:
-        end = time.monotonic() + PATIENCE_SECONDS
-        while not condition():
+        def holds() -> object:
             self.check_processes()
-            if time.monotonic() > end:
-                raise Trouble(f"{self.product.name}: not within {PATIENCE_SECONDS} s: {what}")
-            time.sleep(POLL_SECONDS)
+            return condition()
+        eventually(holds, f"{self.product.name}: {what}", PATIENCE_SECONDS, POLL_SECONDS)

@@ -1,16 +1,15 @@
 """All that differs between the two systems: their settings and their commands."""
 
 import abc
-import base64
 import json
-import os
 import shlex
 import shutil
 import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from daemons import BINARY
+from harness.agents import KEY
+from harness.daemons import BINARY
 from sidebyside import native
 from sidebyside.bad_day.callers import WEB_PORT
 from sidebyside.bad_day.hosts import Host
@@ -58,17 +57,14 @@ class Product(abc.ABC):
 
 class Grapevine(Product):
     name = "grapevine"
-    _program = os.path.abspath(BINARY)
+    _program = BINARY
     programs = {_program: "./dev bench builds it; or set GRAPEVINE_BINARY"}
     dns_name = "web.service.grapevine.internal"
     gossip_port = 9471
     cluster_ports = (gossip_port,)
 
-    def __init__(self) -> None:
-        self._key = "1:" + base64.urlsafe_b64encode(os.urandom(32)).decode().rstrip("=")
-
     def daemon(self, host: Host, seeds: Sequence[Host]) -> list[object]:
-        config = host.write("grapevine.toml", f'[overlay.day]\nkeys = ["{self._key}"]\n'
+        config = host.write("grapevine.toml", f'[overlay.day]\nkeys = ["{KEY}"]\n'
                             f"seeds = {json.dumps([seed.address for seed in seeds])}\n")
         return [self._program, "agent", "--config", config, "--name", host.name,
                 "--state", state_folder(host), "--services", host.folder / "services.d",

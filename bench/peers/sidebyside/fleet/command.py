@@ -9,12 +9,12 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from harness.waiting import Failed
 from sidebyside import sandbox
 from sidebyside.bad_day.command import some_of, version
 from sidebyside.command import commit, machine, save, tell
 from sidebyside.fleet import day
 from sidebyside.fleet.daemons import HOSTS_MAX, SYSTEMS
-from sidebyside.trouble import Trouble
 
 FLAG = "--fleet"
 HEAD = ("system", "what happens", "right after, s", "healthy instances dropped", "false deaths",
@@ -57,7 +57,7 @@ def compare(options: argparse.Namespace) -> int:
                            round(found.kilobytes), f"{found.heap_megabytes:.1f}")
                 document["results"].append({"system": name, **dataclasses.asdict(found)})
                 save(document, options.json)
-        except Trouble as trouble:
+        except Failed as trouble:
             tell(f"{name}: not measured further: {trouble}")
             status = 1
     return status

@@ -6,13 +6,14 @@ import os
 import re
 import signal
 import subprocess
-import time
 from collections.abc import Container, Iterable
 from pathlib import Path
 
+from harness.agents import KEY
+from harness.daemons import BINARY
+from harness.waiting import Failed, eventually
 from sidebyside import processes
 from sidebyside.systems.consul import Consul
-from sidebyside.trouble import Trouble
 
 SEEDS = 3  # Consul's servers.
 HOSTS_MAX = 1000
@@ -43,11 +44,8 @@ def register(host: int) -> None:
     """One instance of `web`, and nine of a hundred other services, one after the other."""
     for name in ["web", *(f"app{(host + 7 * number) % 100}" for number in range(9))]:
         service = {"Name": name, "Port": 8001, "Address": address(host), "Tags": ["v1"]}
-        deadline = time.monotonic() + REQUEST_SECONDS
-        while ask(host, "agent/service/register", service) is None:
-            if time.monotonic() > deadline:
-                raise Trouble(f"h{host} does not register {name}")
-            time.sleep(0.2)
+        eventually(lambda: ask(host, "agent/service/register", service),
+                   f"h{host} registers {name}", REQUEST_SECONDS, pause=0.2)
 
 
 class Daemons:
@@ -93,7 +91,7 @@ class Daemons:
     def cpu_seconds(self) -> float:
         for host, process in self.running.items():
             if process.has_ended_by_itself():
-                raise Trouble(f"h{host} has ended: {process.last_words()}")
+                raise Failed(f"h{host} has ended: {process.last_words()}")
         return self._ended_seconds + sum(float(processes.cpu_seconds(process.pid))
                                          for process in self.running.values())
 
@@ -119,13 +117,9 @@ class Daemons:
 
 
 class GrapevineDaemons(Daemons):
-    program = os.path.abspath(os.environ["GRAPEVINE_BINARY"])
+    program = BINARY
     death = re.compile(rb": h(\d+) died")
     arrival = re.compile(rb": h(\d+) returned")
-
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder)
-        self._key = subprocess.check_output([self.program, "keys", "generate"], text=True).strip()
 
     def arguments(self, host: int, folder: Path) -> list[str]:
         own = address(host)
@@ -134,7 +128,7 @@ class GrapevineDaemons(Daemons):
                                             'anonymous = "publish"\n')
         return ["--config", "config.toml", "--services", "none", "--state", str(folder / "state"),
                 "--name", f"h{host}", "--overlay", "fleet", "--bind", f"{own}:9471",
-                "--key", self._key, *(f"--seed={address(seed)}:9471" for seed in range(SEEDS))]
+                "--key", KEY, *(f"--seed={address(seed)}:9471" for seed in range(SEEDS))]
 
 
 class AdmittedDaemons(GrapevineDaemons):

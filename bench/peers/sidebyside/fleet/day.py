@@ -9,8 +9,8 @@ from collections.abc import Callable, Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from harness.waiting import eventually
 from sidebyside.fleet.daemons import SEEDS, Daemons, ask, register
-from sidebyside.trouble import Trouble
 
 WATCHERS = range(SEEDS, SEEDS + 6)
 HOSTS_MIN = 2 * WATCHERS.stop
@@ -109,12 +109,9 @@ def rows_of(daemons: Daemons, watchers: Watchers, hosts: int) -> list[Row]:
 
 
 def await_members(hosts: int, witnesses: range) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
     for host in witnesses:
-        while (ask(host, "agent/members") or (b"", ""))[0].count(b'"Status":1') < hosts:
-            if time.monotonic() > deadline:
-                raise Trouble(f"h{host} does not list all members")
-            time.sleep(0.5)
+        eventually(lambda: (ask(host, "agent/members") or [b""])[0].count(b'"Status":1') >= hosts,
+                   f"h{host} lists all members", PATIENCE_SECONDS, pause=0.5)
 
 
 def measure_row(row: Row, daemons: Daemons, watchers: Watchers, hosts: int) -> Result:

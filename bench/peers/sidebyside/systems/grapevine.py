@@ -3,12 +3,12 @@
 import json
 import sys
 
-from daemons import BINARY
-from harness import KEY
+from harness.agents import KEY
+from harness.daemons import BINARY
+from harness.waiting import Failed
 
 from sidebyside import calls, services
 from sidebyside.system import SERVICES, System
-from sidebyside.trouble import Trouble
 from sidebyside.web import request
 
 HTTP_PORT, GOSSIP_PORT = 9470, 9471
@@ -74,7 +74,7 @@ class Grapevine(System):
         counts = [int.from_bytes(file.read_bytes(), sys.byteorder) if file.exists() else 0
                   for file in files]
         if not all(counts):
-            raise Trouble("no allocation was counted: the program must use the shared glibc")
+            raise Failed("no allocation was counted: the program must use the shared glibc")
         return counts
 
     def _stream(self, index, query, on_data):
