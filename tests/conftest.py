@@ -15,6 +15,7 @@ from harness.networks import isolated, why_not
 from harness.waiting import SLOWNESS
 
 os.environ["PATH"] += ":/usr/sbin"
+os.environ["GRAPEVINE_BINARY"] = BINARY  # For the examples and benchmarks that tests start.
 os.umask(0o022)  # The daemon refuses service files that other users can change.
 
 
@@ -70,8 +71,7 @@ def surroundings(request):
 def pytest_runtest_makereport(item):
     report = (yield).get_result()
     if report.failed:
-        variables = {**os.environ, "GRAPEVINE_BINARY": BINARY,
-                     "GRAPEVINE_SEED": seed_of(item)}
+        variables = {**os.environ, "GRAPEVINE_SEED": seed_of(item)}
         words = [f"{name}={shlex.quote(str(value))}" for name, value in variables.items()
                  if name.startswith("GRAPEVINE_")]
         test = shlex.quote(item.nodeid.partition("@")[0])
