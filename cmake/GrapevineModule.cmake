@@ -100,15 +100,18 @@ function(grapevine_test program)
   gtest_discover_tests(${program} TEST_PREFIX ${ARG_PREFIX}/ DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES)
   # Lists do not survive gtest_discover_tests, so labels and the like are set by a file that ctest
-  # reads after it.
+  # reads after it. A program that is not built has one failing test. That gets the labels too, so
+  # that it fails only the runs which need the program.
   set(properties_file ${CMAKE_CURRENT_BINARY_DIR}/${program}_properties.cmake)
   file(WRITE ${properties_file}
-    "if(${program}_TESTS)\n  set_tests_properties(\${${program}_TESTS} PROPERTIES"
-    " LABELS \"${ARG_LABELS}\" ${ARG_PROPERTIES})\nendif()\n")
+    "set_tests_properties(\${${program}_TESTS} ${program}_NOT_BUILT PROPERTIES"
+    " LABELS \"${ARG_LABELS}\" ${ARG_PROPERTIES})\n")
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${properties_file})
   add_dependencies(gv_tests ${program})
   if("heavy" IN_LIST ARG_LABELS)
     add_dependencies(gv_tests_heavy ${program})
+  else()
+    add_dependencies(gv_everyday ${program})
   endif()
   if("threads" IN_LIST ARG_LABELS)
     add_dependencies(gv_tests_threads ${program})
