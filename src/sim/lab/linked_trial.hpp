@@ -12,6 +12,7 @@
 #include "sim/lab/roster.hpp"
 #include "sim/lab/trial.hpp"
 #include "sim/timers.hpp"
+#include "sim/trace.hpp"
 
 namespace grapevine::sim::lab {
 

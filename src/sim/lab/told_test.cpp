@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 #include <map>
 #include <memory>

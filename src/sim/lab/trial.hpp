@@ -10,7 +10,7 @@
 #include "sim/lab/action.hpp"
 #include "sim/lab/frame.hpp"
 #include "sim/lab/settings.hpp"
-#include "sim/trace.hpp"
+#include "sim/moment.hpp"
 
 namespace grapevine::sim::lab {
 
