@@ -96,7 +96,8 @@ grapevine_page()
 
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
 # tools/check_layers.py checks which module may include which.
-grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render gv_containers)
+# No source in cli/commands includes CLI11, so only the other unit compiles that library.
+grapevine_module(cli UNOPTIMIZED APART commands LINKS gv_daemon gv_sim gv_render gv_containers)
 target_include_directories(gv_cli SYSTEM PUBLIC ${CLI11_HEADERS})
 grapevine_module(containers UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS

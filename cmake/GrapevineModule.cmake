@@ -1,4 +1,5 @@
-# grapevine_module(NAME [FUZZED] [DECODER] [UNOPTIMIZED] [IN ROOT] [LINKS ...] [LABELS ...]):
+# grapevine_module(NAME [FUZZED] [DECODER] [UNOPTIMIZED] [IN ROOT] [APART FOLDER] [LINKS ...]
+#                  [LABELS ...]):
 # src/NAME/**.cpp becomes the library gv_NAME. Sources are found, not listed, so that adding a file
 # needs no change here. A folder with headers only becomes an interface library. Tests beside the
 # sources become programs:
@@ -10,12 +11,13 @@
 #   threads    also run under the thread sanitizer
 #   soak       runs more seeds, longer, when GRAPEVINE_SOAK=1 is in the environment
 # IN names another folder than src, for a module that is no part of the product.
+# APART names a folder of the module whose sources share no unit with the others (grapevine_unity).
 # For the builds with sanitizers, which take most of the time of .ci/run:
 #   FUZZED       reads bytes or text from outside: the fuzz targets see its branches
 #   DECODER      gets every check of the sanitizers; elsewhere some are left out (gv_fewer_checks)
 #   UNOPTIMIZED  is compiled with -O0 (in the preset dev -O1): simulations do not run it
 function(grapevine_module name)
-  cmake_parse_arguments(ARG "FUZZED;DECODER;UNOPTIMIZED" "IN" "LINKS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "FUZZED;DECODER;UNOPTIMIZED" "IN;APART" "LINKS;LABELS" ${ARGN})
   if(NOT ARG_IN)
     set(ARG_IN src)
   endif()
@@ -30,8 +32,15 @@ function(grapevine_module name)
   list(FILTER tests EXCLUDE REGEX "_heavy_test\\.cpp$")
   list(FILTER heavy_tests INCLUDE REGEX "_heavy_test\\.cpp$")
   if(sources)
+    set(apart)
+    if(ARG_APART)
+      set(apart ${sources})
+      list(FILTER apart INCLUDE REGEX "/${name}/${ARG_APART}/")
+      list(REMOVE_ITEM sources ${apart})
+      grapevine_unity(apart gv_${name}_${ARG_APART} ${apart})
+    endif()
     grapevine_unity(sources gv_${name} ${sources})
-    add_library(gv_${name} STATIC ${sources})
+    add_library(gv_${name} STATIC ${sources} ${apart})
     target_link_libraries(gv_${name} PUBLIC gv_flags ${ARG_LINKS})
     if(ARG_IN STREQUAL "src")
       set_property(GLOBAL APPEND PROPERTY GRAPEVINE_LIBRARIES gv_${name})

@@ -23,7 +23,7 @@ std::string group_of(const daemon::Key& key) {
     return "Daemon";
 }
 
-std::string help_of(const daemon::Key& key) {
+std::string flag_help(const daemon::Key& key) {
     std::string text(key.description);
     if (!key.choices.empty()) {
         text += " One of:";
@@ -49,7 +49,7 @@ ConfigFlags::ConfigFlags(Command* command, Keys keys) {
         if (key.name == "config" || key.where == daemon::Key::Where::only_in_file) continue;
         if (keys == Keys::of_overlay && !is_of_native_overlay(key)) continue;
         CLI::Option* option =
-            command->app.add_option(key.flag(), given_[std::string(key.name)], help_of(key));
+            command->app.add_option(key.flag(), given_[std::string(key.name)], flag_help(key));
         const bool is_many = key.type == KeyType::list || key.type == KeyType::labels;
         using Policy = CLI::MultiOptionPolicy;
         option->type_name(kValueNames[static_cast<std::size_t>(key.type)])
