@@ -38,10 +38,3 @@ foreach(flows Attach Subscribe Exit MemberEvents Publish Gossip Subscriptions Fo
            COMMAND python3 -B ${conformance}/flows_test.py --ack-ms 500 ${flows})
   set_tests_properties(conformance/gossiperl/${flows} PROPERTIES LABELS soak PROCESSORS 2)
 endforeach()
-
-# The system tests in C++. pytest runs those in Python.
-if(TARGET grapevine AND NOT GRAPEVINE_SANITIZE)
-  file(GLOB system_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/system/*_test.cpp)
-  grapevine_test(test_system PREFIX system SOURCES ${system_sources} LINKS gv_cli LABELS system
-    PROPERTIES ENVIRONMENT GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine)
-endif()

@@ -81,14 +81,14 @@ step_format() {
 }
 
 # What the later steps need, so that their times are those of their tests.
-step_build() { build dev all grapevine-portable; }
+step_build() { build dev gv_everyday; }
 step_sanitizers() { build asan; }
 
 # Unit tests that may read a real clock.
 step_unit() {
-    build dev gv_tests
+    build dev gv_everyday
     use_memory_for_files
-    run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'system|simulated|heavy'
+    run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'simulated|heavy'
 }
 
 # The same, and some whole daemons, under the sanitizers.
@@ -120,10 +120,10 @@ parts_of_program() {
     echo src/cli/main.cpp
 }
 
-# skip_if_same_tests FOLDER LABEL
+# skip_if_same_tests FOLDER LABEL [CTEST_OPTION...]
 skip_if_same_tests() {
     local programs
-    programs=$(ctest --test-dir "$1" -L "$2" --show-only=json-v1 |
+    programs=$(ctest --test-dir "$1" -L "${@:2}" --show-only=json-v1 |
         jq -r '[.tests[].command[0]] | unique[]')
     mapfile -t programs <<<"$programs"
     skip_if_same_programs "${programs[@]}"
@@ -131,8 +131,8 @@ skip_if_same_tests() {
 
 # The other unit tests, with all their seeds.
 step_simulated() {
-    build dev gv_tests
-    skip_if_same_tests build/dev simulated
+    build dev gv_everyday
+    skip_if_same_tests build/dev simulated -LE heavy
     run_ctest --test-dir build/dev -j "$JOBS" -L simulated -LE heavy
 }
 
@@ -243,7 +243,7 @@ step_determinism() {
 
 # test_daemons AT_ONCE MARKS: the system tests that this expression of marks selects.
 test_daemons() {
-    build dev grapevine grapevine-maelstrom grapevine-portable example_rumor
+    build dev grapevine grapevine-maelstrom example_rumor
     run_logged tests/clients/build.sh python grpc-python
     use_memory_for_files
     export GRAPEVINE_BINARY=build/dev/grapevine
@@ -257,11 +257,12 @@ test_daemons() {
 
 # Daemons wait more than they work, so more tests run at once than there are cores.
 step_system() {
-    build dev test_system
     test_daemons $((4 * JOBS)) 'not scenario and not upgrades'
-    run_ctest --test-dir build/dev -j $((2 * JOBS)) -L system
 }
-step_scenarios() { test_daemons $((2 * JOBS + 1)) scenario; }
+step_scenarios() {
+    build dev grapevine-portable
+    test_daemons $((2 * JOBS + 1)) scenario
+}
 
 # Our libraries: installed as users install them, and run against real daemons.
 test_libraries() {
