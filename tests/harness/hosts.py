@@ -14,27 +14,22 @@ import shlex
 import signal
 import subprocess
 import tempfile
-from typing import Any
 
+from harness import networks
 from harness.daemons import BINARY, CHECKOUT
+from harness.networks import ENDS_WITH_US, children
 
 HOME = "/root"
 CLONE = f"{HOME}/grapevine"  # Where the checkout is, for the examples that need one.
 
-# The kernel ends it when the thread that started it is gone, even by a SIGKILL. This is no function
-# that runs between fork and exec, because readers are threads.
-_ENDS_WITH_US = ("setpriv", "--pdeathsig", "KILL")
-
-# Becomes the first process of a host. $1 its name, $2 its number, $3 the checkout, $4 the folder of
-# the program.
+# Prepares a host. $1 its name, $2 the checkout, $3 the folder of the program.
 _BOOT = r"""
-set -e
 home=/root
 hostname "$1"
 mount -t tmpfs none /mnt
 mkdir /mnt/checkout /mnt/build /mnt/bin
-mount --rbind "$3" /mnt/checkout
-mount --rbind "$4" /mnt/build
+mount --rbind "$2" /mnt/checkout
+mount --rbind "$3" /mnt/build
 cp /mnt/checkout/tests/system/stand_ins/* /mnt/bin
 ln -s /mnt/build/grapevine /mnt/build/grapevine-maelstrom /mnt/bin
 over() {
@@ -58,63 +53,26 @@ rm -f /etc/resolv.conf /etc/hosts
 printf 'no-progress-meter\nfail-with-body\n' > "$home/.curlrc"  # So that a refusal is a failure.
 mount -t proc none /proc
 mount -o remount,bind,ro /
-ip link set lo up
-if [ "$2" = 1 ]; then  # It has the switch, too.
-    ip link add lan type bridge
-    ip address add 192.0.2.1/24 dev lan
-    ip link set lan up
-fi
-echo ready
-sleep infinity &
-wait  # And so does what an init does for orphans.
 """
 
 
-class Host:
-    def __init__(self, name: str, number: int) -> None:
-        self.name = name
-        self.address = f"192.0.2.{number}"
-        self.holder = subprocess.Popen(
-            [*_ENDS_WITH_US, "unshare", "--net", "--mount", "--uts", "--ipc", "--pid", "--fork",
-             "--kill-child", "bash", "-c", _BOOT, "boot", name, str(number), str(CHECKOUT),
-             str(pathlib.Path(BINARY).resolve().parent)],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        assert self.holder.stdout
-        said = ""
-        while not said.endswith("ready\n"):
-            line = self.holder.stdout.readline()
-            if not line:
-                self.holder.wait()
-                raise OSError(f"no host can be made: {said.strip()}")
-            said += line
-        self.first_process = _children(self.holder.pid)[0]
-
-    def connect(self, switch: "Host") -> None:
-        """A cable to the switch of the first host."""
-        cable = f"to-{self.address.rpartition('.')[2]}"
-        _ip(switch, f"link add {cable} type veth peer name lan netns {self.first_process}",
-            f"link set {cable} master lan up")
-        _ip(self, f"address add {self.address}/24 dev lan", "link set lan up")
-
-    def end(self) -> None:
-        self.holder.kill()
-        self.holder.wait()
-        assert self.holder.stdout
-        self.holder.stdout.close()
+class Host(networks.Namespace):
+    def __init__(self, name: str) -> None:
+        words = shlex.join([name, str(CHECKOUT), str(pathlib.Path(BINARY).resolve().parent)])
+        super().__init__("--mount", "--uts", "--ipc", "--pid", script=f"set -- {words}{_BOOT}")
+        self.name, self.first_process = name, self.pid
 
 
-class Network:
+class Network(networks.Network):
     """Its hosts are made when they are first asked for."""
 
     def __init__(self) -> None:
+        super().__init__()
         self.hosts: dict[str, Host] = {}
 
     def host(self, name: str) -> Host:
         if name not in self.hosts:
-            made = Host(name.replace(" ", "-"), len(self.hosts) + 1)
-            if self.hosts:
-                made.connect(next(iter(self.hosts.values())))
-            self.hosts[name] = made
+            self.hosts[name] = self.attach(Host(name.replace(" ", "-")))
             self._introduce()
         return self.hosts[name]
 
@@ -124,13 +82,6 @@ class Network:
         text = "\n".join(["127.0.0.1 localhost", *lines, ""])
         for host in self.hosts.values():
             pathlib.Path(f"/proc/{host.first_process}/root/etc/hosts").write_text(text)
-
-    def __enter__(self) -> "Network":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        for host in self.hosts.values():
-            host.end()
 
 
 class Terminal:
@@ -144,8 +95,7 @@ class Terminal:
         variables = {"HOME": HOME, "USER": "root", "LANG": "C.UTF-8", "TERM": "dumb",
                      "PATH": "/mnt/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
         self._shell = subprocess.Popen(
-            [*_ENDS_WITH_US, "nsenter", f"--target={host.first_process}", "--net", "--mount",
-             "--uts", "--ipc", "--pid", "bash", "--norc"], env=variables, text=True,
+            [*ENDS_WITH_US, *host.enter_all, "bash", "--norc"], env=variables, text=True,
             stdin=subprocess.PIPE, stdout=self._shown, stderr=subprocess.STDOUT,
             pass_fds=[self._say_end])
 
@@ -175,14 +125,14 @@ class Terminal:
         return re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", text.decode(errors="replace"))
 
     def press_ctrl_c(self) -> None:
-        for shell in _children(self._shell.pid):
-            for process in _children(shell):
+        for shell in children(self._shell.pid):
+            for process in children(shell):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(process, signal.SIGINT)
 
     def has_answer(self) -> bool:
         """Whether an HTTP server has begun to answer the command that runs."""
-        processes = [process for shell in _children(self._shell.pid) for process in _family(shell)]
+        processes = [process for shell in children(self._shell.pid) for process in _family(shell)]
         sockets = set()
         for process in processes:
             with contextlib.suppress(OSError):
@@ -193,7 +143,8 @@ class Terminal:
         if "service run" in self.command and any(
                 f"socket:[{inode}]" in sockets for inode in re.findall(r" 0001 03 +(\d+)", local)):
             return True
-        seen = _enter(self.host, "ss", "-tineHO", "state", "established")
+        seen = subprocess.check_output(
+            [*self.host.enter, "ss", "-tineHO", "state", "established"], text=True)
         return any("bytes_received:" in line and f"socket:[{inode[1]}]" in sockets
                    for line in seen.splitlines() if (inode := re.search(r"ino:(\d+)", line)))
 
@@ -207,23 +158,5 @@ class Terminal:
         os.close(self._say_end)
 
 
-def _enter(host: Host, *command: str, **more: Any) -> str:
-    done = subprocess.run(["nsenter", f"--net=/proc/{host.first_process}/ns/net", *command],
-                          text=True, capture_output=True, check=True, **more)
-    return done.stdout
-
-
-def _ip(host: Host, *lines: str) -> None:
-    _enter(host, "ip", "-batch", "-", input="\n".join(lines))
-
-
-def _children(process: int) -> list[int]:
-    try:
-        text = pathlib.Path(f"/proc/{process}/task/{process}/children").read_text()
-    except OSError:
-        return []
-    return [int(child) for child in text.split()]
-
-
 def _family(process: int) -> list[int]:
-    return [process, *(member for child in _children(process) for member in _family(child))]
+    return [process, *(member for child in children(process) for member in _family(child))]

@@ -8,38 +8,53 @@ import ctypes
 import functools
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import unittest
 
 from harness.agents import KEY
-from harness.daemons import Daemon, end_with_parent
+from harness.daemons import Daemon
 from harness.waiting import becomes, eventually
 
 CLONE_FS, CLONE_NEWNS, CLONE_NEWNET = 0x200, 0x20000, 0x40000000
+# The kernel ends it when the thread that started it is gone, even by a SIGKILL. This is no function
+# that runs between fork and exec, because readers are threads.
+ENDS_WITH_US = ("setpriv", "--pdeathsig", "KILL")
 
 
 class Namespace:
-    """A network namespace, for as long as the process that holds it lives."""
+    """A network namespace, for as long as the process that holds it lives.
 
-    def __init__(self):
-        self.holder = subprocess.Popen(["unshare", "--net", "sleep", "infinity"],
-                                       stdin=subprocess.DEVNULL, preexec_fn=end_with_parent)
-        ours = os.readlink("/proc/self/ns/net")
-        eventually(lambda: self.link() not in (ours, None) or self.holder.poll() is not None)
-        if self.holder.poll() is not None:
-            raise RuntimeError("unshare made no network namespace")
+    `kinds` are flags of unshare for further namespaces, which the shell script prepares.
+    `enter` runs a command in the network, and `enter_all` in all of them.
+    """
+
+    address: str  # From Network.attach.
+
+    def __init__(self, *kinds, script=""):
+        # The first of its own processes waits for orphans, as an init does.
+        fork, hold = (["--kill-child"], "& wait") if "--pid" in kinds else ([], "")
+        self.holder = subprocess.Popen(
+            [*ENDS_WITH_US, "unshare", "--net", *kinds, *fork, "bash", "-ec",
+             f"{script}\nip link set lo up; echo ready; exec sleep infinity {hold}"],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        with self.holder.stdout as output:
+            said = ""
+            while (line := output.readline()) != "ready\n":
+                if not line:
+                    self.holder.wait()
+                    raise OSError(f"no host can be made: {said.strip()}")
+                said += line
+        self.pid = children(self.holder.pid)[0] if fork else self.holder.pid
         self.enter = ["nsenter", f"--net=/proc/{self.pid}/ns/net"]
-        self.ip("link", "set", "lo", "up")
+        self.enter_all = ["nsenter", f"--target={self.pid}", "--net", *kinds]
 
-    @property
-    def pid(self):
-        return self.holder.pid
+    def __enter__(self):
+        return self
 
-    def link(self):
-        with contextlib.suppress(OSError):
-            return os.readlink(f"/proc/{self.pid}/ns/net")
-        return None
+    def __exit__(self, *_):
+        self.end()
 
     def ip(self, *arguments):
         subprocess.run([*self.enter, "ip", *arguments], check=True, capture_output=True, text=True)
@@ -65,6 +80,14 @@ class Network(Namespace):
         self.ip("link", "add", "bridge", "type", "bridge")
         self.ip("link", "set", "bridge", "up")
         self.cables = 0
+        self._attached = contextlib.ExitStack()
+
+    def attach(self, host=None, card="lan"):
+        """Gives a host, by default a new one, the next `address`. It ends with the network."""
+        host = self._attached.enter_context(host or Namespace())
+        host.address = f"192.0.2.{self.cables + 1}"
+        self.connect(host, f"{host.address}/24", card=card)
+        return host
 
     def connect(self, host, *addresses, card=None):
         self.cables += 1
@@ -76,6 +99,18 @@ class Network(Namespace):
             more = ["nodad"] if ":" in address else []
             host.ip("address", "add", address, "dev", card, *more)
         host.ip("link", "set", card, "up")
+
+    def end(self):
+        self._attached.close()
+        super().end()
+
+
+def children(process: int) -> list[int]:
+    try:
+        text = pathlib.Path(f"/proc/{process}/task/{process}/children").read_text()
+    except OSError:
+        return []
+    return [int(child) for child in text.split()]
 
 
 @contextlib.contextmanager
@@ -113,7 +148,7 @@ def why_not():
             return f"there is no program {tool}"
     try:
         Network().end()
-    except (RuntimeError, subprocess.CalledProcessError) as failure:
+    except (OSError, subprocess.CalledProcessError) as failure:
         return f"no network namespace or bridge can be made: {getattr(failure, 'stderr', failure)}"
     return ""
 
@@ -127,9 +162,7 @@ class NetworkTest(unittest.TestCase):
         self.lan = self.add(Network)
 
     def add(self, kind):
-        made = kind()
-        self.addCleanup(made.end)
-        return made
+        return self.enterContext(kind())
 
     def host(self, *addresses):
         host = self.add(Namespace)
