@@ -16,8 +16,12 @@ from pathlib import Path
 from typing import Any
 
 CLIENTS = Path(__file__).resolve().parents[1]
+sys.path.append(str(CLIENTS.parent / "tests"))
+
+from harness import daemons, waiting
+
 BUILT = CLIENTS.parent / "build/libraries"
-BINARY = os.path.abspath(os.environ.get("GRAPEVINE_BINARY", CLIENTS.parent / "build/dev/grapevine"))
+BINARY = daemons.BINARY
 LANGUAGES = sorted(path.parts[-3] for path in CLIENTS.glob("*/conformance/tasks.sh"))
 # The others take minutes to fetch or compile.
 DEFAULT_LANGUAGES = [
@@ -26,14 +30,12 @@ DEFAULT_LANGUAGES = [
     if os.environ.get("GRAPEVINE_CLIENTS") == "all"
     or not (CLIENTS / name / "conformance/named-only").exists()
 ]
-PATIENCE_SECONDS = 40
+WAIT_SECONDS = 40
+PATIENCE_SECONDS = WAIT_SECONDS * waiting.SLOWNESS
 _LISTS = tempfile.TemporaryDirectory(prefix="gv-lists")
 _LINTED_BY_THEIR_BUILD = {"scala"}
 _GENERATED = {"node_modules", "dist", "target", "__pycache__"}
-
-
-class Failure(Exception):
-    """Something is not as it must be."""
+Failure = waiting.Failed
 
 
 def environment(**more: str) -> dict[str, str]:

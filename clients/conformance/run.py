@@ -16,6 +16,7 @@ from languages import (
     BUILT,
     CLIENTS,
     DEFAULT_LANGUAGES,
+    PATIENCE_SECONDS,
     drivers_of,
     environment,
     install,
@@ -41,7 +42,7 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
             subprocess.run([BUILT / "python/fork-test"], env=environment(), check=True)
         elif name == "own":
             for test in (path for each in languages for path in BUILT.glob(f"{each}/own-test")):
-                subprocess.run([test], env=environment(), check=True, timeout=300)
+                subprocess.run([test], env=environment(), check=True, timeout=8 * PATIENCE_SECONDS)
         else:
             demo = CLIENTS.parent / "examples/chat/demo.py"
             subprocess.run(

@@ -1,5 +1,7 @@
 """Real daemons on loopback. Each public method is a step `! NAME` of scenarios."""
 
+# mypy: allow-untyped-calls
+
 import contextlib
 import json
 import os
@@ -17,8 +19,12 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from languages import BINARY, BUILT, PATIENCE_SECONDS, Failure, Program
+from languages import BUILT, PATIENCE_SECONDS, WAIT_SECONDS, Failure, Program
 from relay import Relay
+
+# After languages, which puts them on the path.
+from harness.daemons import Daemon
+from harness.waiting import eventually
 
 _NOBODY = 65534
 
@@ -32,12 +38,15 @@ def matches(found: Any, expected: Any) -> bool:
     return bool(found == expected)
 
 
-def expect(look: Callable[[], Any], expected: Any, seconds: float = PATIENCE_SECONDS) -> None:
-    deadline = time.monotonic() + seconds
-    while not matches(found := look(), expected):
-        if time.monotonic() >= deadline:
-            raise Failure(f"expected {expected!r}, got {found!r:.1000}")
-        time.sleep(0.03)
+def expect(look: Callable[[], Any], expected: Any, seconds: float = WAIT_SECONDS) -> None:
+    """A failure shows the last result, because a look can be an action."""
+    found = None
+
+    def is_matched() -> bool:
+        nonlocal found
+        return matches(found := look(), expected)
+
+    eventually(is_matched, lambda: f"expected {expected!r}, got {found!r:.1000}", seconds, 0.03)
 
 
 def _key_path(key: str) -> str:
@@ -49,23 +58,20 @@ class World(contextlib.ExitStack):
         super().__init__()
         self.root = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="gv")))
         self._key = f"1:{secrets.token_urlsafe(32)}"
-        self._daemons: dict[str, Program] = {}
+        self._daemons: dict[str, Daemon] = {}
         self._runs: dict[str, Any] = {}
         self._relays: dict[str, Relay] = {}
 
     def start(self, name: str, flags: Sequence[str] = ()) -> str:
         """With the state folder $root/NAME and new ports. Returns its URL when it has joined."""
         state = self.root / name
-        (state / "run.json").unlink(missing_ok=True)
-        self.write(f"{name}.toml", f"name = '{name}'\n")
         seeds = [f"--seed={run['overlays']['test']}" for run in self._runs.values()]
-        command = [BINARY, "agent", f"--state={state}", f"--config={state}.toml", *seeds]
-        command += [f"--services={state}/services.d", "--overlay=test", f"--key={self._key}"]
-        command += ["--bind=127.0.0.1:0", "--http-bind=127.0.0.1:0", *flags]
-        daemon = self._daemons[name] = Program(*command)
-        self.callback(daemon.kill)
-        expect(lambda: (state / "run.json").exists() or daemon.errors(), True)
-        run = self._runs[name] = json.loads((state / "run.json").read_text())
+        own = [f"--name={name}", f"--services={state}/services.d", "--bind=127.0.0.1:0"]
+        daemon = Daemon(*own, "--overlay=test", f"--key={self._key}", *seeds, *flags)
+        daemon.state = state
+        self._daemons[name] = self.enter_context(daemon)
+        self.callback(daemon.stop, signal.SIGKILL)
+        run = self._runs[name] = daemon.run_file
         for each in self._runs if seeds else ():
             expect(lambda: self.http(each, "members?status=alive"), {"matched": len(self._runs)})
         return f"{'https' if run['tls'] else 'http'}://{run['http']}"
@@ -83,7 +89,7 @@ class World(contextlib.ExitStack):
     def resume(self, name: str) -> None:
         """Continues a daemon after STOP."""
         self._daemons[name].process.send_signal(signal.SIGCONT)
-        self._runs[name] = json.loads((self.root / name / "run.json").read_text())
+        self._runs[name] = self._daemons[name].run_file
 
     def replace(self, name: str, to: str) -> None:
         """Kills a daemon. A relay of another user takes its port and name, and leads to `to`."""

@@ -45,7 +45,9 @@ def unpack(release: str, tree: Path) -> None:
     # This build has links to the packages of npm, which were in one of those folders.
     (tree / "build/libraries/typescript/sources").unlink(missing_ok=True)
     tree.mkdir(parents=True, exist_ok=True)
-    archive = git("archive", release, "clients", "examples/chat")
+    # The suites of releases before 0.6.0 have no harness.
+    harness = git("ls-tree", "--name-only", release, "tests/harness").decode().split()
+    archive = git("archive", release, "clients", "examples/chat", *harness)
     subprocess.run(["tar", "--extract", "--touch", "-C", tree], input=archive, check=True)
 
 

@@ -67,8 +67,8 @@ task_format() { tool black --line-length 100 "$@" . ../conformance; }
 task_lint() {
     task_format --check
     flake8 --config ../../.flake8 . ../conformance
-    PYTHONPATH=$TOOLS mypy --strict --cache-dir "$TOOLS/mypy" grapevine examples/*.py \
-        conformance/*.py ../conformance/*.py
+    PYTHONPATH=$TOOLS MYPYPATH=../../tests mypy --strict --follow-imports=silent \
+        --cache-dir "$TOOLS/mypy" grapevine examples/*.py conformance/*.py ../conformance/*.py
 }
 
 # The suite runs on the wheel, the examples on what pip installs from a git URL.
