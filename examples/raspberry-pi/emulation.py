@@ -4,7 +4,6 @@ import argparse
 import contextlib
 import itertools
 import json
-import os
 import re
 import subprocess
 import sys
@@ -18,9 +17,9 @@ CARD = Path(__file__).resolve().with_name("card")
 CHECKOUT = CARD.parents[2]
 sys.path.append(str(CHECKOUT / "tests"))
 
-from harness.daemons import end_with_parent, environment
-from harness.networks import Namespace, Network
-from harness.waiting import eventually
+from harness.daemons import BINARY, end_with_parent, environment
+from harness.networks import Network
+from harness.waiting import Failed, eventually
 
 EMULATORS = {"arm64": "qemu-aarch64", "armhf": "qemu-arm"}
 
@@ -31,8 +30,7 @@ def emulated(architecture: str, program: str = "grapevine-portable") -> list[str
 
 
 def command_of(architecture: str) -> list[str]:
-    native = os.environ.get("GRAPEVINE_BINARY", str(CHECKOUT / "build/dev/grapevine"))
-    command = emulated(architecture) if architecture in EMULATORS else [native]
+    command = emulated(architecture) if architecture in EMULATORS else [BINARY]
     if not Path(command[-1]).exists():
         sys.exit(f"error: there is no {command[-1]}: run ./dev package {architecture}")
     return command
@@ -47,9 +45,7 @@ class Board:
         self._stack = stack
         self._home = stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-pi-"))
         self.log = Path(self._home, "log")
-        self.host = Namespace()
-        stack.callback(self.host.end)
-        switch.connect(self.host, f"192.0.2.{switch.cables + 1}/24", card="eth0")
+        self.host = switch.attach(card="eth0")
         flags = re.findall(r"/grapevine (.*)", (CARD / "multicast.conf").read_text())[0].split()
         self._daemon = self._start(*command_of(architecture), *flags, "--name", self.name,
                                    "--state", self._home)
@@ -103,7 +99,7 @@ class Board:
 def expect(boards: list[Board], claim: str, holds: Callable[[Board], object]) -> None:
     for board in boards:
         eventually(lambda: holds(board),
-                   lambda: f" {board.name}: {claim}\n{board.log.read_text()}")
+                   lambda: f"{board.name}: {claim}\n{board.log.read_text()}")
     print(f"  {claim}", flush=True)
 
 
@@ -113,8 +109,7 @@ def expect_counts(boards: list[Board]) -> None:
 
 
 def play(stack: contextlib.ExitStack, architectures: list[str]) -> None:
-    switch = Network()
-    stack.callback(switch.end)
+    switch = stack.enter_context(Network())
     box = (Board(stack, switch, kind) for kind in itertools.cycle(architectures))
     boards = list(itertools.islice(box, 4))
     print("switched on:", *(board.name for board in boards), flush=True)
@@ -144,6 +139,8 @@ def main() -> None:
     try:
         with contextlib.ExitStack() as stack:
             play(stack, [only] if only else known)
+    except Failed as failure:
+        sys.exit(f"error: {failure}")
     except KeyboardInterrupt:
         sys.exit(130)
 

@@ -4,15 +4,15 @@ import re
 import socket
 import subprocess
 
-from watched import GUIDE, Host, Watched
+from harness.daemons import free_port
+from watched import GUIDE, Watched, WebAgent
 
 
 class Redis:
-    def __init__(self, site: Watched, host: Host) -> None:
+    def __init__(self, site: Watched, host: WebAgent) -> None:
         self.site, self.host = site, host
         # Redis takes port 0 for "no TCP". Nobody else has this address.
-        with socket.create_server((host.address, 0)) as free:
-            self.port = free.getsockname()[1]
+        self.port = free_port(socket.SOCK_STREAM, host.address)
         self.process: subprocess.Popen[bytes] | None = None
 
     def register(self) -> None:
@@ -21,14 +21,14 @@ class Redis:
         file = self.host.service_files / "redis.toml"
         file.write_text(recipe.replace("6379", str(self.port)))
         file.chmod(0o600)
-        self.host.run("reload")
+        self.host.ok("reload")
 
     def start(self, primary: "Redis | None" = None) -> None:
         follows = ["--replicaof", primary.host.address, str(primary.port)] if primary else []
-        self.process = self.site.spawn(
+        self.process = self.site.launch(
             f"redis-{self.host.address}", "redis-server", "--bind", self.host.address,
             "--port", str(self.port), "--protected-mode", "no", "--save", "",
-            "--dir", self.host.daemon.folder, *follows)
+            "--dir", self.host.folder, *follows)
 
     def stop(self) -> None:
         assert self.process

@@ -2,12 +2,15 @@
 
 import json
 import time
-import unittest
 from collections.abc import Callable
+
+import pytest
 
 from harness.daemons import Daemon
 from harness.serving import Servers, dns, machine_of, output
-from harness.waiting import PATIENCE, becomes
+from harness.waiting import becomes, eventually
+
+pytestmark = pytest.mark.timeout(900)
 
 BLOCKED = "condition:port_unreachable:"
 ON_LOOPBACK = "condition:service_on_loopback:local"
@@ -37,16 +40,17 @@ class BlockedPorts(Servers):
         for caller in callers:
             becomes(lambda: dns(caller, "shop"), ["192.0.2.1"])
         # The second probe follows the answer to the first, so the port has accepted.
-        becomes(lambda: min(map(probes_of, callers)) >= 2, True)
+        eventually(lambda: min(map(probes_of, callers)) >= 2, "two probes of each caller")
 
         def call_until(what: str, value: Callable[[], object], expected: object) -> None:
-            began = time.monotonic()
-            while value() != expected and time.monotonic() < began + 3 * PATIENCE:
+            def holds_after_calls() -> bool:
                 for reader in (*callers, forwarder):
                     for name in PORTS:
                         self.assertEqual(dns(reader, name), ["192.0.2.1"])
-                time.sleep(2)
-            self.assertEqual(value(), expected)
+                return value() == expected
+
+            began = time.monotonic()
+            eventually(holds_after_calls, lambda: f"{what}: {value()}", seconds=180, pause=2)
             print(f"{what} after {time.monotonic() - began:.0f} s")
 
         machine_of(server).filter("iifname lan tcp dport 8080 drop")
@@ -64,7 +68,3 @@ class BlockedPorts(Servers):
         self.assertEqual(probes_of(forwarder), 0)
         self.assertEqual(output(server, "curl", "-s", "--noproxy", "*", "http://192.0.2.1:3306"),
                          "0 aborted")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,20 +3,22 @@
 Each host has a network namespace, which takes root. With the times of users it needs four minutes.
 """
 
+import functools
 import re
-import shutil
 import socketserver
 import subprocess
 import sys
-import tempfile
 import threading
-import time
-import unittest
-from collections.abc import Callable
 
-from harness.daemons import BINARY, Daemon, end_with_parent, environment
+import pytest
+
 from harness.networks import NetworkTest
-from watched import CHECKOUT, Answerer
+from harness.processes import Processes
+from harness.serving import SERVER
+from harness.waiting import eventually
+from watched import Answerer, start_webhook
+
+pytestmark = pytest.mark.timeout(900)
 
 PAGE_SECONDS = 240
 
@@ -37,43 +39,22 @@ class Receiver(socketserver.UnixStreamServer):
 class Firewall(NetworkTest):
     def setUp(self) -> None:
         super().setUp()
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.receiver = self.enterContext(Receiver(f"{folder}/webhook"))
+        processes = self.enterContext(Processes())
+        self.receiver = self.enterContext(Receiver(f"{processes.folder}/webhook"))
         self.addCleanup(self.receiver.shutdown)
         self.hosts = [self.host(f"192.0.2.{number}/24") for number in (1, 2, 3)]
         self.alpha, beta, self.gamma = (
             self.member(host, name, "--seed", "192.0.2.1:9471")
             for host, name in zip(self.hosts, ("alpha", "beta", "gamma")))
         self.all_see(self.alpha, beta, self.gamma)
-        self.spawn(self.gamma, sys.executable, "-c", "import socket\n"
-                   "server = socket.create_server(('', 5432))\n"
-                   "while True: server.accept()[0].close()")
-        self.ask(self.gamma, "service", "register", "db", "--port", 5432, "--tcp", "--needs", 1)
+        processes.launch("db", *self.gamma.prefix, sys.executable, "-c", SERVER)
+        self.ask(self.gamma, "service", "register", "db", "--port", 8080, "--tcp", "--needs", 1)
         self.ask(self.alpha, "service", "wait", "db")
         for daemon in (self.alpha, self.gamma):
-            self.start_webhook(daemon)
-
-    def spawn(self, beside: Daemon, *command: object) -> None:
-        process = subprocess.Popen([*beside.prefix, *map(str, command)], env=environment(),
-                                   stdout=subprocess.DEVNULL, preexec_fn=end_with_parent)
-        self.addCleanup(self.enterContext(process).kill)
-
-    def start_webhook(self, daemon: Daemon) -> None:
-        folder = daemon.folder / "render"
-        shutil.copytree(CHECKOUT / "examples/alerts", folder)
-        for path in (folder, *folder.iterdir()):
-            path.chmod(0o700)
-        (folder / "webhook.curlrc").write_text(
-            f'url = "http://localhost/"\nunix-socket = "{self.receiver.path}"\nnoproxy = "*"\n')
-        self.spawn(daemon, BINARY, "render", "--config", folder / "alerts.toml",
-                   "--state", folder / "state", "--url", f"unix:{daemon.state}/api.sock")
-        self.wait((folder / "state/handler.alerts.json").exists)
-
-    def wait(self, condition: Callable[[], object]) -> None:
-        end = time.monotonic() + PAGE_SECONDS
-        while not condition():
-            self.assertLess(time.monotonic(), end, self.receiver.messages)
-            time.sleep(1)
+            start_webhook(processes, daemon,
+                          f'url = "http://localhost/"\nunix-socket = "{self.receiver.path}"')
+        self.wait = functools.partial(eventually, what=self.receiver.messages,
+                                      seconds=PAGE_SECONDS, pause=1)
 
     def pages(self) -> list[str]:
         return self.receiver.lines(r"^ERROR: (.*), since ")
@@ -115,7 +96,3 @@ class Firewall(NetworkTest):
         self.assertEqual(outages(), ["db is down: callers on alpha reach no instance of db"])
         self.repair()
         self.wait(lambda: outages()[0].startswith("db is up again"))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,33 +1,38 @@
 """Who is paged, with real daemons, Prometheus, Alertmanager and the webhook example.
 
-    test_pages.py                    all scenarios, side by side: about seven minutes
-    test_pages.py a_dead_rack        those whose names contain these words
-
 All times are the defaults of users. So the absence of a page takes minutes to show.
 """
 
-import concurrent.futures
 import re
-import sys
 import time
-import traceback
-from collections.abc import Callable
+from collections.abc import Iterator
+
+import pytest
 
 from redis_pair import Redis
 from watched import Watched
+
+pytestmark = [pytest.mark.isolated, pytest.mark.timeout(1500)]
 
 # The slowest alerts wait five minutes. Detection, a scrape and an evaluation come on top.
 ALL_ALERTS_SECONDS = 360
 
 
-def a_deploy_pages_nobody(site: Watched) -> None:
+@pytest.fixture
+def site() -> Iterator[Watched]:
+    with Watched() as watched:
+        yield watched
+        print(watched.describe())  # pytest shows it after a failure.
+
+
+def test_a_deploy_pages_nobody(site: Watched) -> None:
     site.start("alpha", "beta", "gamma", needs=3)
     end = time.monotonic() + ALL_ALERTS_SECONDS
     for host in site.hosts.values():
-        host.run("service", "deregister", "web")
+        host.ok("service", "deregister", "web")
         host.stop_program()
         site.watch(10)
-        host.register(needs=3)
+        host.offer(needs=3)
         site.watch(5)
         host.start_program()
         site.wait_for_instances(3)
@@ -35,36 +40,36 @@ def a_deploy_pages_nobody(site: Watched) -> None:
     site.expect([], [])
 
 
-def reboots_of_redundant_hosts_page_nobody(site: Watched) -> None:
+def test_reboots_of_redundant_hosts_page_nobody(site: Watched) -> None:
     site.start("alpha", "beta", "gamma", needs=2)
     for name in ("alpha", "beta"):
         host = site.hosts[name]
         host.stop_program()
-        host.daemon.stop()
+        host.stop()
         site.watch(ALL_ALERTS_SECONDS / 2 - 20)
-        host.daemon.start()
+        host.start()
         host.start_program()
         site.wait_for_instances(3)
     site.watch(40)
     site.expect([], [])
 
 
-def only_the_host_that_does_not_return_from_its_reboot_is_a_warning(site: Watched) -> None:
+def test_only_the_host_that_does_not_return_from_its_reboot_is_a_warning(site: Watched) -> None:
     site.start("alpha", "beta", "gamma", "returning", "planned", needs=1)
-    site.hosts["planned"].run("service", "drain", "--ends-in", "1h")
+    site.hosts["planned"].ok("service", "drain", "--ends-in", "1h")
     for name in ("gamma", "returning", "planned"):
-        site.hosts[name].run("service", "deregister", "web")
+        site.hosts[name].ok("service", "deregister", "web")
         site.hosts[name].shut_down()
     site.watch(120)
-    site.hosts["returning"].daemon.start()
+    site.hosts["returning"].start()
     site.expect([], [])
     site.wait(lambda: site.firing and site.messages, "the warning", ALL_ALERTS_SECONDS)
-    site.hosts["gamma"].daemon.start()
+    site.hosts["gamma"].start()
     site.wait(lambda: not site.firing and len(site.messages) > 1, "the end")
     site.expect(["GrapevineMemberDead"], ["WARNING: gamma has not returned", "Over: gamma "])
 
 
-def other_jobs_with_the_same_instance_silence_no_page(site: Watched) -> None:
+def test_other_jobs_with_the_same_instance_silence_no_page(site: Watched) -> None:
     site.scrapes_programs = True
     site.start("alpha", "beta", needs=1)
     for host in site.hosts.values():
@@ -74,7 +79,7 @@ def other_jobs_with_the_same_instance_silence_no_page(site: Watched) -> None:
     site.expect(["GrapevineServiceDown"], ["ERROR: web "])
 
 
-def a_scale_in_of_ephemeral_hosts_pages_nobody(site: Watched) -> None:
+def test_a_scale_in_of_ephemeral_hosts_pages_nobody(site: Watched) -> None:
     ephemeral = ("beta", "auto-1", "auto-2")
     site.start("alpha", "gamma", *ephemeral, needs=2, ephemeral=ephemeral)
     for name in ephemeral:
@@ -83,7 +88,7 @@ def a_scale_in_of_ephemeral_hosts_pages_nobody(site: Watched) -> None:
     site.expect([], [])
 
 
-def a_dead_rack_is_one_page(site: Watched) -> None:
+def test_a_dead_rack_is_one_page(site: Watched) -> None:
     rack = ("beta", "rack-1", "rack-2")
     site.start("alpha", "gamma", *rack, needs=3)
     for name in rack:
@@ -94,13 +99,13 @@ def a_dead_rack_is_one_page(site: Watched) -> None:
     assert site.firing, "the alert has ended"
 
 
-def twenty_services_are_one_notification_and_a_later_outage_is_another(site: Watched) -> None:
+def test_twenty_services_are_one_notification_and_a_later_outage_is_another(site: Watched) -> None:
     site.start("alpha", "beta", "gamma", "rack-1", "rack-2", needs=1)
     gamma, rack = site.hosts["gamma"], [site.hosts["rack-1"], site.hosts["rack-2"]]
     services = [f"shop-{number:02}" for number in range(20)]
     for number, service in enumerate(services):
-        rack[number % 2].register(1, service)
-    gamma.register(1, "db")
+        rack[number % 2].offer(1, service)
+    gamma.offer(1, "db")
     for service in (*services, "db"):
         site.wait_for_instances(1, service)
 
@@ -123,7 +128,7 @@ def twenty_services_are_one_notification_and_a_later_outage_is_another(site: Wat
                     [f"Over: {each}" for each in services[::2]])
 
 
-def a_pair_of_redis_pages_only_without_a_primary(site: Watched) -> None:
+def test_a_pair_of_redis_pages_only_without_a_primary(site: Watched) -> None:
     site.start("alpha", "beta", "gamma", needs=1)
     pair = first, second = Redis(site, site.hosts["beta"]), Redis(site, site.hosts["gamma"])
 
@@ -135,20 +140,20 @@ def a_pair_of_redis_pages_only_without_a_primary(site: Watched) -> None:
         site.wait_for_instances(1, "redis")
         site.wait_for_instances(1, "redis", "standby")
         for host in site.hosts.values():
-            site.wait(lambda: host.daemon.run("status")[0] == 0, "a status without problems")
+            site.wait(lambda: host.run("status")[0] == 0, "a status without problems")
 
     start_pair()
     for each in pair:
         each.register()
     expect_health()
     for each in pair:
-        each.host.run("service", "drain", "redis", "--ends-in", "10m", "--reason", "an upgrade")
+        each.host.ok("service", "drain", "redis", "--ends-in", "10m", "--reason", "an upgrade")
     for each in pair:
         each.stop()
     site.watch(150)
     start_pair()
     for each in pair:
-        each.host.run("service", "restore", "redis")
+        each.host.ok("service", "restore", "redis")
     expect_health()
     site.watch(70)
     site.expect([], [])
@@ -159,15 +164,15 @@ def a_pair_of_redis_pages_only_without_a_primary(site: Watched) -> None:
     site.expect(["GrapevineServiceDown"], ["ERROR: redis ", "Over: redis "])
 
 
-def a_daemon_with_another_token_is_noticed(site: Watched) -> None:
+def test_a_daemon_with_another_token_is_noticed(site: Watched) -> None:
     site.start("alpha", "beta", needs=2)
     site.hosts["beta"].token_file.write_text("x" * 32)
-    site.hosts["beta"].run("reload")
+    site.hosts["beta"].ok("reload")
     site.wait(lambda: site.firing, "the alert", 2 * ALL_ALERTS_SECONDS)
     site.expect(["GrapevineDaemonMissing"], [])
 
 
-def an_outage_is_not_over_while_requests_fail(site: Watched) -> None:
+def test_an_outage_is_not_over_while_requests_fail(site: Watched) -> None:
     site.start("alpha", "beta", "gamma", needs=1)
     hosts = site.hosts.values()
 
@@ -181,52 +186,17 @@ def an_outage_is_not_over_while_requests_fail(site: Watched) -> None:
         host.stop_program()
     site.wait(lambda: site.firing and site.messages, "the page", ALL_ALERTS_SECONDS)
     for host in hosts:
-        host.daemon.stop()
+        host.stop()
     expect_outage(35)
     for host in hosts:
-        host.daemon.start()
+        host.start()
     expect_outage(95)
     for host in hosts:
-        host.run("service", "deregister", "web")
+        host.ok("service", "deregister", "web")
     expect_outage(50)
     site.hosts["gamma"].start_program()
-    site.hosts["gamma"].register(needs=1)
+    site.hosts["gamma"].offer(needs=1)
     site.wait(lambda: not site.firing and len(site.messages) > 1, "the end", ALL_ALERTS_SECONDS)
     assert site.hosts["gamma"].serves()
     site.watch(30)
     site.expect(["GrapevineServiceDown"], ["ERROR: web ", "Over: web "])
-
-
-SCENARIOS = (a_deploy_pages_nobody, reboots_of_redundant_hosts_page_nobody,
-             only_the_host_that_does_not_return_from_its_reboot_is_a_warning,
-             other_jobs_with_the_same_instance_silence_no_page,
-             a_scale_in_of_ephemeral_hosts_pages_nobody, a_dead_rack_is_one_page,
-             twenty_services_are_one_notification_and_a_later_outage_is_another,
-             a_pair_of_redis_pages_only_without_a_primary,
-             a_daemon_with_another_token_is_noticed, an_outage_is_not_over_while_requests_fail)
-
-
-def passes(scenario: Callable[[Watched], None]) -> bool:
-    with Watched() as site:
-        try:
-            scenario(site)
-        except (AssertionError, OSError):
-            print(f"FAILED {scenario.__name__}\n{traceback.format_exc()}{site.describe()}\n"
-                  f"to repeat it: PYTHONPATH=tests/system python3 {sys.argv[0]} "
-                  f"{scenario.__name__}", flush=True)
-            return False
-    print(f"ok     {scenario.__name__}", flush=True)
-    return True
-
-
-def main() -> None:
-    chosen = [each for each in SCENARIOS
-              if any(word in each.__name__ for word in sys.argv[1:] or [""])]
-    if not chosen:
-        sys.exit("no such scenario; there are: " + ", ".join(each.__name__ for each in SCENARIOS))
-    with concurrent.futures.ThreadPoolExecutor(len(chosen)) as pool:
-        sys.exit(0 if all(list(pool.map(passes, chosen))) else 1)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,36 +1,34 @@
-#!/usr/bin/env python3
 """Calls by name go through deploys and faults: no GET fails, and no POST arrives twice.
 
 One host calls three others. Hosts are network namespaces, and their daemons have the default
 settings. With GRAPEVINE_TIMED=1 the adapters must also keep their rate.
 """
 
-import argparse
 import collections
+import contextlib
 import json
 import math
 import os
-import secrets
 import signal
-import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / folder)
-                for folder in ("clients/conformance", "tests/system", "tests/consul")]
+import pytest
 
-from adapters import install_all_adapters, name_of, start_adapter
+from adapters import name_of, start_adapter
+from harness.agents import KEY
+from harness.claims import TIMED
 from harness.daemons import Daemon
-from harness.networks import Namespace, Network, why_not
+from harness.networks import Network
 from harness.waiting import eventually
-from isolation import isolate
 from languages import BINARY, Failure, Program
 
+pytestmark = [pytest.mark.root, pytest.mark.timeout(3600)]
+
+HERE = Path(__file__).resolve().parent
 RATE = 200
 # A lookup is stale after 6 seconds, and a silent daemon is declared dead before that.
 HANG_SECONDS = 10
@@ -46,41 +44,30 @@ class Arrival(NamedTuple):
     body: str
 
 
-def wait_for(what: str, condition: Callable[[], object]) -> None:
-    eventually(condition, f"this has not happened: {what}")
+class PluggedDaemon(Daemon):
+    """On a new host of the network."""
 
-
-class Host:
-    def __init__(self, network: Network, folder: Path, key: str) -> None:
-        self._network, self.namespace = network, Namespace()
-        self._number = network.cables + 1
-        self.name = f"host{self._number}"
-        network.connect(self.namespace, f"192.0.2.{self._number}/24")
-        (folder := folder / self.name).mkdir()
-        self.daemon = Daemon(
-            "--name", self.name, "--overlay", "test", "--key", key, "--seed", "192.0.2.1",
-            "--services", folder / "services.d", folder=folder, prefix=self.namespace.enter).start()
-        self.variables = {"GRAPEVINE_STATE": str(self.daemon.state)}
+    def __init__(self, network: Network) -> None:
+        super().__init__("--overlay", "test", "--key", KEY, "--seed", "192.0.2.1",
+                         prefix=network.attach().enter)
+        self.name, self.cable = f"host{network.cables}", f"port{network.cables}"
+        self.arguments += ["--name", self.name, "--services", str(self.folder / "services.d")]
 
     def alive_members(self) -> set[str]:
-        code, answer, error = self.daemon.run("members", "--status", "alive", "--json")
-        if code != 0:
-            raise Failure(error)
-        return {each["name"] for each in json.loads(answer)["members"]}
-
-    def unplug(self) -> None:
-        self._network.ip("link", "set", f"port{self._number}", "nomaster")
+        answer = json.loads(self.ok("members", "--status", "alive", "--json"))
+        return {each["name"] for each in answer["members"]}
 
 
 class Server:
     """One run of the web server under `grapevine service run`."""
 
-    def __init__(self, host: Host, log: Path) -> None:
+    def __init__(self, host: PluggedDaemon, log: Path) -> None:
         self.host, self._log, self._read_bytes = host, log, 0
         self._arrivals: dict[str, list[Arrival]] = collections.defaultdict(list)
         self.runner = Program(
-            *host.namespace.enter, BINARY, "service", "run", "web", "--port=8080", "--http=/health",
-            "--", sys.executable, HERE / "web_server.py", "8080", log, **host.variables)
+            *host.prefix, BINARY, "service", "run", "web", "--port=8080", "--http=/health",
+            "--", sys.executable, HERE / "web_server.py", "8080", log,
+            GRAPEVINE_STATE=str(host.state))
         self.pid = int(self.runner.read())
 
     def arrivals(self, path: str) -> list[Arrival]:
@@ -94,19 +81,26 @@ class Server:
 
 
 class Fleet:
-    def __init__(self, folder: Path) -> None:
-        network, key = Network(), f"1:{secrets.token_urlsafe(32)}"
-        self._folder = folder
-        self.hosts = [Host(network, folder, key) for _ in range(4)]
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        self._stack, self.network = stack, stack.enter_context(Network())
+        self.hosts = [stack.enter_context(PluggedDaemon(self.network)) for _ in range(4)]
+        for host in self.hosts:
+            stack.callback(host.stop, signal.SIGKILL)
         self.caller = self.hosts[0]
         self.writers: dict[str, Program] = {}  # A second process of each adapter.
         self.paths: list[str] = []  # Of the present requests: one for each adapter.
         self.all_servers: list[Server] = []
         self.servers = [self.start_server(host) for host in self.hosts[1:]]
 
-    def start_server(self, host: Host) -> Server:
-        self.all_servers.append(Server(host, self._folder / f"web{len(self.all_servers)}.log"))
+    def start_server(self, host: PluggedDaemon) -> Server:
+        self.all_servers.append(Server(host, host.folder / f"web{len(self.all_servers)}.log"))
+        self._stack.callback(self.all_servers[-1].runner.kill)
         return self.all_servers[-1]
+
+    def start_adapter(self, path: Path) -> Program:
+        program = start_adapter(*self.caller.prefix, path, GRAPEVINE_STATE=str(self.caller.state))
+        self._stack.callback(program.kill)
+        return program
 
     def arrivals(self, path: str) -> list[Arrival]:
         return [each for server in self.all_servers for each in server.arrivals(path)]
@@ -120,30 +114,31 @@ class Fleet:
             return min(new) > 0 and sum(new) >= seconds * RATE
 
         for path in self.paths:
-            wait_for(f"requests for {path} at all servers", lambda: has_arrived(path))
+            eventually(lambda: has_arrived(path), f"requests for {path} at all servers")
 
     def hold_requests(self, server: Server) -> None:
         """Until the server has read a GET and a POST of each adapter, and has not answered."""
         os.kill(server.pid, signal.SIGUSR1)
         for path in self.paths:
-            wait_for(f"a GET and a POST of {path} in flight", lambda: {"GET", "POST"} == {
-                each.method for each in server.arrivals(path) if each.fate == "held"})
+            eventually(lambda: {"GET", "POST"} == {
+                each.method for each in server.arrivals(path) if each.fate == "held"},
+                f"a GET and a POST of {path} in flight")
 
 
 def deploy(fleet: Fleet) -> None:
     for index, server in enumerate(fleet.servers):
         server.runner.process.terminate()
-        wait_for("the end of the drain", lambda: server.runner.process.poll() is not None)
+        eventually(lambda: server.runner.process.poll() is not None, "the end of the drain")
         fleet.servers[index] = fleet.start_server(server.host)
         fleet.wait_for_traffic(0)
 
 
-def hang(fleet: Fleet, host: Host, witness: Host) -> None:
-    host.daemon.process.send_signal(signal.SIGSTOP)
+def hang(fleet: Fleet, host: PluggedDaemon, witness: PluggedDaemon) -> None:
+    host.process.send_signal(signal.SIGSTOP)
     fleet.wait_for_traffic(HANG_SECONDS)
-    wait_for(f"the death of {host.name}", lambda: host.name not in witness.alive_members())
-    host.daemon.process.send_signal(signal.SIGCONT)
-    wait_for(f"the return of {host.name}", lambda: host.name in witness.alive_members())
+    eventually(lambda: host.name not in witness.alive_members(), f"the death of {host.name}")
+    host.process.send_signal(signal.SIGCONT)
+    eventually(lambda: host.name in witness.alive_members(), f"the return of {host.name}")
 
 
 def crash(fleet: Fleet) -> None:
@@ -158,7 +153,7 @@ def hold_writes(fleet: Fleet, server: Server) -> None:
         while not server.arrivals(path):
             writer.write(json.dumps({"do": "send", "method": "POST", "url": f"http://web{path}",
                                      "body": "order", "timeout_ms": 600_000}))
-            wait_for(f"a POST of {name}", lambda: writer.has_line() or server.arrivals(path))
+            eventually(lambda: writer.has_line() or server.arrivals(path), f"a POST of {name}")
             if writer.has_line():
                 writer.read()
 
@@ -171,8 +166,9 @@ def pull_plug(fleet: Fleet) -> None:
     hold_writes(fleet, server)
     # TCP does not repeat a request that was acknowledged, so that loss is the hardest to notice.
     time.sleep(ACKNOWLEDGEMENT_SECONDS)
-    server.host.unplug()
-    wait_for("the death of the host", lambda: server.host.name not in fleet.caller.alive_members())
+    fleet.network.ip("link", "set", server.host.cable, "nomaster")
+    eventually(lambda: server.host.name not in fleet.caller.alive_members(),
+               "the death of the host")
     for name, writer in fleet.writers.items():
         try:
             writer.read()
@@ -207,8 +203,7 @@ def judge(event: str, name: str, counts: dict[str, Any], arrivals: list[Arrival]
         f"POSTs have failed although no server has: {counts['errors']}":
             counts["failed_posts"] and not held,
         "it reports more answers than the servers gave": succeeded > len(arrivals) - held,
-        f"it has not kept the rate of {RATE}":
-            os.environ.get("GRAPEVINE_TIMED") == "1" and sent < 0.9 * RATE * seconds,
+        f"it has not kept the rate of {RATE}": TIMED and sent < 0.9 * RATE * seconds,
     }
     return [f"{event}: {name}: {fault}" for fault, is_found in faults.items() if is_found]
 
@@ -231,58 +226,39 @@ def go_through(event: str, fleet: Fleet, programs: dict[str, Program]) -> Iterat
             yield from judge(event, name, json.loads(program.read()), fleet.arrivals(path), seconds)
 
 
-def run(adapters: list[Path], events: list[str], folder: Path) -> list[str]:
-    fleet = Fleet(folder)
+def run(adapters: list[Path], events: list[str], fleet: Fleet) -> list[str]:
     faults: list[str] = []
     programs, fleet.writers = (
-        {name_of(path): start_adapter(*fleet.caller.namespace.enter, path.absolute(),
-                                      **fleet.caller.variables) for path in adapters}
-        for _ in range(2))
+        {name_of(path): fleet.start_adapter(path) for path in adapters} for _ in range(2))
     try:
         for name, program in programs.items():
-            wait_for(f"a first answer for {name}", lambda: isinstance(
-                program.obey("send", method="GET", url="http://web/"), dict))
-        print("COUNT", ROW.format("event", "adapter", "rate", "GETs", "failed", "POSTs", "failed",
-                                  "twice", "in flight"))
+            eventually(lambda: isinstance(
+                program.obey("send", method="GET", url="http://web/"), dict),
+                f"a first answer for {name}")
+        print("\nCOUNT", ROW.format("event", "adapter", "rate", "GETs", "failed", "POSTs", "failed",
+                                    "twice", "in flight"))
         for event in events:
             for fault in go_through(event, fleet, programs):
                 faults.append(fault)
     except Failure as failure:
         faults.append(str(failure))
     if faults:
-        print(f"--- the caller's daemon\n{fleet.caller.daemon.log()[-4000:]}")
+        print(f"--- the caller's daemon\n{fleet.caller.log()[-4000:]}")
         print(*(f"--- {name}\n{program.errors()}" for name, program in programs.items()), sep="\n")
         for server in fleet.all_servers:
             print(f"--- a server on {server.host.name}\n{server.runner.errors()[-1000:]}")
-    # The other processes end with the namespace, and write no new files into the folder.
-    for host in fleet.hosts:
-        host.daemon.stop(signal.SIGKILL)
     return faults
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("programs", nargs="*", type=Path,
-                        help="build/libraries/*/adapter-NAME; without any, all are installed")
-    parser.add_argument("--only", nargs="+", choices=EVENTS, default=EVENTS)
-    arguments = parser.parse_args()
-    if reason := why_not():
-        sys.exit(f"error: {reason}")
-    # First, because the namespace cannot reach a registry.
-    adapters = arguments.programs or install_all_adapters()
+def test_no_get_fails_and_no_post_arrives_twice(adapters: list[Path],
+                                                pytestconfig: pytest.Config) -> None:
+    chosen = pytestconfig.option.event or EVENTS
+    assert set(chosen) <= set(EVENTS), f"the events are: {', '.join(EVENTS)}"
+    events = [each for each in EVENTS if each in chosen]
     # At this rate, the HTTP clients of Python need up to half a core each, also without Grapevine.
-    if (turns := math.ceil(len(adapters) / len(os.sched_getaffinity(0)))) > 1:
-        return any([subprocess.call([sys.executable, "-B", __file__, *adapters[turn::turns],
-                                     "--only", *arguments.only]) for turn in range(turns)])
-    isolate()
-    with tempfile.TemporaryDirectory(prefix="gv") as folder:
-        faults = run(adapters, [each for each in EVENTS if each in arguments.only], Path(folder))
-    for fault in faults:
-        print(f"error: {fault}")
-    if faults:
-        print(f"  replay: GRAPEVINE_BINARY={BINARY} {sys.argv[0]} [ADAPTER] [--only EVENT]")
-    return bool(faults)
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    turns = math.ceil(len(adapters) / len(os.sched_getaffinity(0)))
+    faults = []
+    for turn in range(turns):
+        with contextlib.ExitStack() as stack:
+            faults += run(adapters[turn::turns], events, Fleet(stack))
+    assert not faults, "\n".join(faults)

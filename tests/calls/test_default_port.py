@@ -1,20 +1,18 @@
-#!/usr/bin/env python3
 """With its default port written out, a name is a service only if the daemon or a saved list knows
 it. The test makes namespaces, in which it has the port 80 and its own /etc/hosts."""
 
 import concurrent.futures
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "clients/conformance"), str(ROOT / "tests/consul")]
+import pytest
 
-from adapters import ERROR, NAMES_KEPT, OK, Caller, install_all_adapters, same
+from adapters import ERROR, NAMES_KEPT, OK, Caller, same
 from backends import Backends
-from isolation import isolate
 from world import expect
+
+pytestmark = [pytest.mark.isolated, pytest.mark.timeout(1800)]
 
 MANY_HOSTS = [f"host-{number}" for number in range(NAMES_KEPT + 1)]
 
@@ -45,12 +43,9 @@ def check(adapter: Path) -> None:
         print(f"ok    {caller.name}", flush=True)
 
 
-def main() -> None:
-    # First, because the namespace cannot reach a registry.
-    sys.argv[1:] = sys.argv[1:] or map(str, install_all_adapters())
-    isolate()
+def test_only_a_known_name_is_a_service(adapters: list[Path]) -> None:
     # httpx removes the default port before its adapter sees the URL.
-    adapters = [Path(each).absolute() for each in sys.argv[1:] if "adapter-httpx" not in each]
+    adapters = [each for each in adapters if "adapter-httpx" not in each.name]
     with tempfile.NamedTemporaryFile("w") as hosts, Backends() as ordinary:
         for name in ("localhost", "legacy", "late", "drained", *MANY_HOSTS):
             print("127.0.0.1", name, file=hosts, flush=True)
@@ -58,7 +53,3 @@ def main() -> None:
         ordinary.start(80)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(check, adapters))
-
-
-if __name__ == "__main__":
-    main()

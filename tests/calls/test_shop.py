@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 """A shop of the READMEs' servers loses no request while it is deployed.
 
 Each server is a service with two instances. Its handler is slow, and then calls the service `stock`
 by name. Its callers use the adapter of another server. The instances are replaced one by one.
 """
 
-import argparse
 import collections
 import concurrent.futures
 import contextlib
@@ -13,16 +11,18 @@ import os
 import secrets
 import signal
 import subprocess
-import sys
 import threading
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "clients/conformance"))
+import pytest
 
-from adapters import install_all_adapters, start_adapter
+from adapters import start_adapter
 from backends import Backends
-from languages import BINARY, BUILT, PATIENCE_SECONDS, Failure, Program
-from world import World, expect
+from harness.waiting import becomes, eventually
+from languages import BUILT, PATIENCE_SECONDS, Failure, Program
+from world import World
+
+pytestmark = pytest.mark.timeout(1800)
 
 # Longer than a drain without late readers, so that requests are under way when it ends.
 DELAY_MS = 1200
@@ -55,7 +55,7 @@ class Department(contextlib.ExitStack):
                                  XDG_RUNTIME_DIR=str(folder), **self.variables)
         self.callback(instance.kill)
         self.callback(self.stop_instance, instance)
-        expect(self.listed, count, 3 * PATIENCE_SECONDS)
+        becomes(self.listed, count, instance.errors, seconds=120)
         return instance
 
     def stop_instance(self, instance: Program) -> None:
@@ -75,7 +75,7 @@ class Department(contextlib.ExitStack):
 
     def wait_for_traffic(self) -> None:
         before = self.answered
-        expect(lambda: self.answered >= before + CALLERS, True)
+        eventually(lambda: self.answered >= before + CALLERS, "more answers")
 
     def deploy(self, rounds: int) -> None:
         with self, concurrent.futures.ThreadPoolExecutor(CALLERS) as pool:
@@ -105,34 +105,22 @@ def run(servers: list[Path], adapters: list[Path], rounds: int) -> list[str]:
         arrivals = collections.Counter(each.body for each in stock.arrivals)
         for each, deploy in zip(departments, deploys):
             not_once = sum(arrivals[order] != 1 for order in each.orders)
-            print(f"COUNT {each.name} by {each.adapter.name}: {len(each.orders)} orders, "
+            print(f"\nCOUNT {each.name} by {each.adapter.name}: {len(each.orders)} orders, "
                   f"{len(each.errors)} failed, {not_once} did not arrive once")
             if deploy.exception() or each.errors or not_once:
                 faults.append(f"{each.name}: {deploy.exception() or ''} {each.errors[:3]}")
     return faults
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--servers", nargs="+", type=Path, help="build/libraries/*/shop-NAME")
-    parser.add_argument("--adapters", nargs="+", type=Path, help="build/libraries/*/adapter-NAME")
-    parser.add_argument("--rounds", type=int, default=3, help="how often all are replaced")
-    parser.add_argument("--busy", action="store_true", help="run a compiler on each core meanwhile")
-    arguments = parser.parse_args()
-    adapters = [path.absolute() for path in arguments.adapters or install_all_adapters()]
-    servers = [path.absolute() for path in arguments.servers or sorted(BUILT.glob("*/shop-*"))]
-    if not servers:
-        sys.exit("error: no library has left a program shop-NAME")
+@pytest.mark.parametrize("machine", ["idle", "busy"])
+def test_a_deploy_loses_no_order(adapters: list[Path], machine: str,
+                                 pytestconfig: pytest.Config) -> None:
+    servers = pytestconfig.option.server or sorted(BUILT.glob("*/shop-*"))
+    assert servers, "no library has left a program shop-NAME"
     with contextlib.ExitStack() as stack:
-        for _ in os.sched_getaffinity(0) if arguments.busy else ():
+        for _ in os.sched_getaffinity(0) if machine == "busy" else ():
             compiler = subprocess.Popen(COMPILER, start_new_session=True)
             stack.callback(compiler.wait)
             stack.callback(os.killpg, compiler.pid, signal.SIGKILL)
-        faults = run(servers, adapters, arguments.rounds)
-    for fault in faults:
-        print(f"error: {fault}\n  replay: GRAPEVINE_BINARY={BINARY} {' '.join(sys.argv)}")
-    return bool(faults)
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+        faults = run(servers, adapters, pytestconfig.option.rounds)
+    assert not faults, "\n".join(faults)

@@ -8,6 +8,7 @@ LATER_FIELDS if only Grapevine has them.
 
 import collections
 import concurrent.futures
+import contextlib
 import http.client
 import json
 import re
@@ -16,7 +17,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from harness.waiting import PATIENCE
+from harness.daemons import CHECKOUT
+from harness.waiting import PATIENCE, Failed, eventually
+
+GUIDE = CHECKOUT / "docs/guide/consul.md"
 
 # The kinds of differences, as the guide's table names them.
 CONSENSUS = "consensus"
@@ -191,19 +195,21 @@ class Comparison:
 
     def _compare(self, request: str, path: str, look: Callable[[Server], dict[str, Any]],
                  patience: float = 0) -> None:
-        end = time.monotonic() + patience
-        while True:
-            theirs, ours = look(self.consul), look(self.grapevine)
-            kinds, others = self._judge(path, theirs, ours)
-            if not others or time.monotonic() >= end:
-                break
-            time.sleep(0.05)
+        answers: list[dict[str, Any]] = []
+
+        def is_explained() -> bool:
+            answers[:] = look(self.consul), look(self.grapevine)
+            return not self._judge(path, *answers)[1]
+
+        with contextlib.suppress(Failed):  # The test reports all lasting differences at its end.
+            eventually(is_explained, seconds=patience)
+        theirs, ours = answers
         self.same_status += theirs["status"] == ours["status"]
-        self._note(request, kinds, others)
+        self._note(request, *self._judge(path, theirs, ours))
 
     def same(self, method: str, path: str, body: Any = None) -> None:
         # Both bring a change to their catalog a moment later. A test that has failed has no time.
-        patience = 0 if method != "GET" else 0.3 if self.unexplained else PATIENCE / 4
+        patience = 0 if method != "GET" else 0.3 if self.unexplained else 15
         self._compare(f"{method} {path} {body or ''}", path,
                       lambda server: server.view(path, server.ask(method, path, body)),
                       patience)

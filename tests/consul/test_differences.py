@@ -6,23 +6,22 @@ The requests are in questions.py. GRAPEVINE_CONSUL can name another place of Con
 import http.server
 import json
 import os
-import pathlib
 import re
 import socket
-import subprocess
-import sys
-import tempfile
 import threading
 import unittest
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+import pytest
 
-from comparison import Comparison, Server
+from comparison import GUIDE, Comparison, Server
 from harness.daemons import Daemon
+from harness.discovery import BUILT
+from harness.processes import Processes
 from harness.waiting import eventually
-from isolation import BUILT, GUIDE, isolate
 from questions import TARGET, ask_all
+
+pytestmark = [pytest.mark.isolated, pytest.mark.timeout(900)]
 
 CONSUL = os.environ.get("GRAPEVINE_CONSUL", str(BUILT / "programs/bin/consul"))
 REQUESTS_LEAST = 250
@@ -82,12 +81,9 @@ def kinds_of_the_guide() -> set[str]:
 
 class Differences(unittest.TestCase):
     def start_consul(self) -> None:
-        settings = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "consul.json"
-        settings.write_text(json.dumps(CONSUL_SETTINGS))
-        process = subprocess.Popen([CONSUL, "agent", "-dev", "-config-file", settings],
-                                   stdout=subprocess.DEVNULL)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
+        processes = self.enterContext(Processes())
+        (processes.folder / "consul.json").write_text(json.dumps(CONSUL_SETTINGS))
+        processes.launch("consul", CONSUL, "agent", "-dev", "-config-file", "consul.json")
 
     def start_target(self) -> None:
         host, port = TARGET.split(":")
@@ -110,8 +106,3 @@ class Differences(unittest.TestCase):
             self.fail(f"{len(both.unexplained)} other differences:\n" + "\n".join(both.unexplained))
         self.assertGreaterEqual(both.requests, REQUESTS_LEAST)
         self.assertEqual(set(both.kinds), kinds_of_the_guide())
-
-
-if __name__ == "__main__":
-    isolate()
-    unittest.main()

@@ -3,7 +3,7 @@
 `./dev test consul-clients` runs this. To run a part again:
 
     tests/clients/build.sh python programs spring ansible
-    GRAPEVINE_BINARY=build/dev/grapevine python3 -B tests/consul/test_programs.py Nomad
+    pytest-3 tests/consul/test_programs.py -k Nomad
 
 With GRAPEVINE_AGAINST=consul the same tests run against Consul. Do that after each change of a
 test: it must ask for nothing that Consul does not do.
@@ -13,26 +13,27 @@ With GRAPEVINE_TIMED=1, which the step sets by default, Spring must see a change
 
 import base64
 import json
-import pathlib
 import re
 import sys
 import time
-import unittest
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+import pytest
 
 from harness.claims import TIMED
-from programs.hosts import AGAINST_CONSUL, BUILT, FILES, TWO, Hosts, enter_namespace, request
+from programs.hosts import AGAINST_CONSUL, BUILT, FILES, TWO, ConsulTest, request
+
+pytestmark = pytest.mark.timeout(900)
 
 ON_TWO = f"-http-addr={TWO}"
 
 
-class Nomad(Hosts):
+class Nomad(ConsulTest):
     def start(self, role: str, settings: str) -> None:
         (self.folder / f"{role}.hcl").write_text(settings)
-        # As root, Nomad would leave control groups on this machine.
+        # As root, Nomad would leave control groups on this machine. Its jobs must end with it.
         self.launch(role, "unshare", "--map-user=1000", "--map-group=1000",
+                    "--pid", "--mount-proc", "--kill-child",
                     "nomad", "agent", f"-{role}", "-config", FILES / "nomad.hcl",
                     "-config", f"{role}.hcl", "-data-dir", self.folder / role)
 
@@ -42,7 +43,7 @@ class Nomad(Hosts):
         job = (f"-var=python={sys.executable}", f"-var=release={release}",
                f"-var=oldest_consul={oldest}", FILES / "web.nomad.hcl")
         # Without this, a job that no node can run would wait for ever.
-        plan = self.command("nomad", "job", "plan", *job, code=1)  # 1: there are changes.
+        plan = self.command("nomad", "job", "plan", *job, codes=[1])  # 1: there are changes.
         self.assertIn("All tasks successfully allocated", plan)
         printed = self.command("nomad", "job", "run", *job)
         self.assertIn("Deployment completed successfully", printed)
@@ -76,7 +77,7 @@ class Nomad(Hosts):
             self.assertNotRegex(self.log(role), r"\[(WARN|ERROR)\] +consul\.sync")
 
 
-class Traefik(Hosts):
+class Traefik(ConsulTest):
     def start(self, provider: str) -> None:
         self.launch("traefik", "traefik", "--global.checkNewVersion=false",
                     "--global.sendAnonymousUsage=false", "--entryPoints.web.address=:8000",
@@ -118,7 +119,7 @@ class Traefik(Hosts):
         self.becomes(lambda: self.through("shop.example.com"), 404)
 
 
-class Spring(Hosts):
+class Spring(ConsulTest):
     def shown(self, path: str) -> str:
         return request("127.0.0.1:8080", path)[1]
 
@@ -145,10 +146,10 @@ class Spring(Hosts):
         self.becomes(lambda: self.get("catalog/service/shop", TWO), [])
 
 
-class Ansible(Hosts):
+class Ansible(ConsulTest):
     def play(self, playbook: str, **variables: object) -> list[str]:
         """Returns the names of the tasks that changed something."""
-        self.variables["PYTHONPATH"] = f"{BUILT}/ansible:{BUILT}/python"
+        self.programs.variables["PYTHONPATH"] = f"{BUILT}/ansible:{BUILT}/python"
         printed = self.command(sys.executable, "-m", "ansible", "playbook", FILES / playbook,
                                "--extra-vars", json.dumps(variables))
         return re.findall(r"^TASK \[(\w+)\].*\nchanged:", printed, re.M)
@@ -175,7 +176,7 @@ class Ansible(Hosts):
                           "uplink": ("The uplink", "", "passing")})
 
 
-class Command(Hosts):
+class Command(ConsulTest):
     def consul(self, *words: object, stdin: str = "") -> str:
         return self.command("consul", *words, stdin=stdin)
 
@@ -253,8 +254,3 @@ class Command(Hosts):
         self.put("agent/check/fail/beat", api=TWO)
         self.becomes(lambda: [each["CheckID"] for each in self.last_seen("checks")], ["beat"])
         self.becomes(lambda: self.last_seen("service"), [])
-
-
-if __name__ == "__main__":
-    enter_namespace()
-    unittest.main(verbosity=2)

@@ -15,14 +15,17 @@ import unittest
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "system"))
+import pytest
 
-from harness.daemons import BINARY, environment
+from comparison import GUIDE
+from harness.daemons import BINARY
+from harness.processes import Processes
 from harness.waiting import PATIENCE
-from isolation import GUIDE, is_isolated, isolate
 from suites.fetch import FOLDER, fetch
 
+pytestmark = pytest.mark.timeout(3600)
+
+HERE = pathlib.Path(__file__).resolve().parent
 PASSING_PERCENT_LEAST = 90
 REASONS = {"consensus", "mesh", "ACL", "script checks", "management of the agent",
            "catalog/register"}
@@ -31,12 +34,14 @@ GO_FILES = {"api": ["agent", "catalog", "health", "kv", "status"],
 # Some of these tests sleep for 40 ms and then expect a result, which a busy machine can spoil.
 ATTEMPTS = 3
 TESTS_AT_ONCE = 3
-# So that tests which run together can use the same ports.
-OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+# So that tests which run together can use the same ports, and leave no process behind.
+OWN_NETWORK = ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child",
+               "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 
 
 @dataclass
 class Test:
+    __test__ = False  # Not one for pytest to collect.
     name: str
     command: list[str]
     folder: pathlib.Path
@@ -57,12 +62,12 @@ def go_tests() -> list[Test]:
 def python_tests(variables: dict[str, str]) -> list[Test]:
     folder = FOLDER / "py-consul"
     # Without the conftest.py above tests, which starts containers.
-    pytest = [sys.executable, "-m", "pytest", "-q", "--confcutdir=tests", "-o", "addopts=",
+    runner = [sys.executable, "-m", "pytest", "-q", "--confcutdir=tests", "-o", "addopts=",
               "-p", "stand_in", "-p", "pytest_asyncio.plugin", "-p", "no:cacheprovider",
               "--tb=short"]
-    listed = subprocess.check_output([*pytest, "--collect-only", "tests"], cwd=folder,
+    listed = subprocess.check_output([*runner, "--collect-only", "tests"], cwd=folder,
                                      env=variables, text=True)
-    return [Test(f"{found[1]}.{found[2]}", [*pytest, found[0]], folder)
+    return [Test(f"{found[1]}.{found[2]}", [*runner, found[0]], folder)
             for found in re.finditer(r"^tests/\S*?test_(\w+)\.py::.*?test_(.*)$", listed, re.M)]
 
 
@@ -79,14 +84,16 @@ def failure_of(test: Test, variables: dict[str, str], attempts: int) -> str | No
 
 class Suites(unittest.TestCase):
     def setUp(self) -> None:
+        fetch()
+        self.surprises: list[str] = []
         binary = str(pathlib.Path(BINARY).resolve())
-        self.variables = environment(STAND_IN_BINARY=binary)
+        self.variables = self.enterContext(Processes(STAND_IN_BINARY=binary)).variables
         self.variables["PATH"] = os.pathsep.join(
             [str(HERE / "suites"), os.path.dirname(sys.executable), os.environ["PATH"]])
         self.python_variables = {
             **self.variables, "GRAPEVINE_BINARY": binary, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
             "PYTHONPYCACHEPREFIX": str(FOLDER / "compiled"),
-            "PYTHONPATH": f"{FOLDER / 'python'}:{HERE / 'suites'}:{HERE.parent / 'system'}"}
+            "PYTHONPATH": f"{FOLDER / 'python'}:{HERE / 'suites'}:{HERE.parent}"}
 
     def named(self, patterns: Iterable[str], tests: list[Test]) -> set[str]:
         names: set[str] = set()
@@ -118,11 +125,10 @@ class Suites(unittest.TestCase):
         for test, failure in zip(tests, failures):
             if failure is not None:
                 print(f"  fails: {test.name}: {reasons.get(test.name, 'UNEXPECTED')}")
-            with self.subTest(test.name):
-                if test.name in reasons:
-                    self.assertIsNotNone(failure, "it passes; remove it from suites/tests.toml")
-                elif failure is not None:
-                    self.fail(failure)
+            if failure is None and test.name in reasons:
+                self.surprises.append(f"{test.name} passes; remove it from suites/tests.toml")
+            elif failure is not None and test.name not in reasons:
+                self.surprises.append(f"{test.name}: {failure}")
         return failures.count(None), len(tests)
 
     def test_nine_of_ten_pass_and_the_guide_has_the_counts(self) -> None:
@@ -131,15 +137,9 @@ class Suites(unittest.TestCase):
                                  self.python_variables)]
         passing, applying = map(sum, zip(*counts))
         print(f"together: {passing} of {applying}", flush=True)
+        assert not self.surprises, "\n".join(self.surprises)
         self.assertGreaterEqual(100 * passing, PASSING_PERCENT_LEAST * applying)
         guide = " ".join(GUIDE.read_text().split())
         for count in counts:
             words = "{} of {}".format(*count)
             self.assertTrue(words in guide, f'{GUIDE} does not say "{words}"')
-
-
-if __name__ == "__main__":
-    if not is_isolated():
-        fetch()
-    isolate()
-    unittest.main()

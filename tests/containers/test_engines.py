@@ -20,21 +20,22 @@ import signal
 import socket
 import statistics
 import subprocess
-import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
-CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(CHECKOUT / "tests/system"))
+import pytest
 
-from harness.agents import KEY, main
+from harness.agents import KEY
 from harness.claims import TIMED, check, tell
-from harness.daemons import BINARY, SLOW_DEATHS, Daemon
+from harness.daemons import BINARY, CHECKOUT, SLOW_DEATHS, Daemon
 from harness.networks import Namespace, Network
-from harness.waiting import PATIENCE, Failed, eventually
+from harness.processes import Processes
+from harness.waiting import PATIENCE, Failed, becomes, eventually
+
+pytestmark = [pytest.mark.isolated, pytest.mark.timeout(1200)]
 
 ENGINE = os.environ.get("GRAPEVINE_ENGINE", "podman")
 COMPOSE = os.environ.get("GRAPEVINE_COMPOSE", "docker-compose")
@@ -42,7 +43,6 @@ EXAMPLE = CHECKOUT / "examples/containers"
 TRAEFIK = CHECKOUT / "build/clients/programs/bin/traefik"
 BUSYBOX = shutil.which("busybox") or "busybox"
 ANSWERS = CHECKOUT / "tests/system/engine_answers.json"
-IN_NAMESPACE = "ENGINES_IN_NAMESPACE"
 SERVER = ("busybox", "sh", "-c", "mkdir -p /www; hostname > /www/index.html; exec httpd -f -h /www")
 # Podman's default limits may be above what this machine allows.
 PODMAN = """[containers]
@@ -56,11 +56,10 @@ compat_api_enforce_docker_hub = false
 network_config_dir = "/run/networks"
 """
 STORAGE = '[storage]\ndriver = "vfs"\ngraphroot = "/var/lib/storage"\nrunroot = "/run/storage"\n'
-# Hides the sockets and the state of this machine's engines. $0 is the folder of the host.
+# Hides the sockets and the state of this machine's engines. {0} is the folder of the host.
 MOUNTS = """for folder in /run /var/lib /dev/shm; do mount -t tmpfs none $folder; done
-mount -t overlay -o lowerdir=/etc,upperdir=$0/etc,workdir=$0/work none /etc
-rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf
-echo ready; exec sleep infinity"""
+mount -t overlay -o lowerdir=/etc,upperdir={0}/etc,workdir={0}/work none /etc
+rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf"""
 
 
 def get(server: pathlib.Path | tuple[str, int], path: str, host: str = "localhost",
@@ -80,51 +79,25 @@ def get(server: pathlib.Path | tuple[str, int], path: str, host: str = "localhos
             return 0, str(failure)
 
 
-class Host(Namespace):
-    def __init__(self, stack: contextlib.ExitStack, lan: Network, number: int,
-                 flags: tuple[str, ...]) -> None:
-        super().__init__()
-        stack.callback(self.end)
-        self.stack, self.address = stack, f"192.0.2.{number}"
-        self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-")))
+class EngineHost(Processes):
+    def boot(self, lan: Network, flags: tuple[str, ...]) -> None:
         self.socket = self.folder / "engine.sock"
         for name in ("etc", "work"):
             (self.folder / name).mkdir()
         for name, text in (("containers.conf", PODMAN), ("storage.conf", STORAGE),
                            ("daemon.json", "{}")):
             (self.folder / name).write_text(text)
-        self.variables = {"PATH": os.environ["PATH"], "HOME": str(self.folder),
-                          "DOCKER_HOST": f"unix://{self.socket}",
-                          "CONTAINERS_CONF": f"{self.folder}/containers.conf",
-                          "CONTAINERS_STORAGE_CONF": f"{self.folder}/storage.conf"}
-        lan.connect(self, f"{self.address}/24", card="lan")
-        mounts = self.launch("mounts", "unshare", "--mount", "sh", "-ec", MOUNTS, self.folder)
-        becomes("", lambda: self.log("mounts"), "ready\n")
-        self.enter = ["nsenter", f"--target={mounts.pid}", "--net", "--mount",
-                      "env", f"--chdir={os.getcwd()}"]
-        self.daemon = stack.enter_context(Daemon(
-            "--name", f"host{number}", "--overlay", "demo", "--key", KEY,
+        self.variables.update(DOCKER_HOST=f"unix://{self.socket}",
+                              CONTAINERS_CONF=f"{self.folder}/containers.conf",
+                              CONTAINERS_STORAGE_CONF=f"{self.folder}/storage.conf")
+        self.namespace = lan.attach(Namespace("--mount", script=MOUNTS.format(self.folder)))
+        self.address = self.namespace.address
+        self.prefix = [*self.namespace.enter_all, "env", f"--chdir={os.getcwd()}"]
+        self.daemon = self.enter_context(Daemon(
+            "--name", f"host{lan.cables}", "--overlay", "demo", "--key", KEY,
             "--seed", "192.0.2.1:9471", "--bind", f"{self.address}:9471",
             "--consul-bind", "127.0.0.1:8500", "--dns-bind", "127.0.0.1:8600", *flags,
-            prefix=self.enter))
-
-    def launch(self, name: str, *command: object) -> subprocess.Popen[bytes]:
-        with open(self.folder / f"{name}.log", "ab") as log:
-            process = subprocess.Popen([*self.enter, *map(str, command)], env=self.variables,
-                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.stack.callback(process.wait)
-        self.stack.callback(process.terminate)
-        return process
-
-    def log(self, name: str) -> str:
-        return (self.folder / f"{name}.log").read_text(errors="replace")
-
-    def run(self, *command: object, codes: tuple[int, ...] = (0,)) -> str:
-        done = subprocess.run([*self.enter, *map(str, command)], env=self.variables, text=True,
-                              capture_output=True, timeout=3 * PATIENCE, check=False)
-        if done.returncode not in codes:
-            raise Failed(f"{command} ended with {done.returncode}: {done.stdout}{done.stderr}")
-        return done.stdout.strip()
+            prefix=self.prefix))
 
     def start_engine(self) -> None:
         command = ["podman", "system", "service", "--time=0", f"unix://{self.socket}"]
@@ -184,26 +157,16 @@ class Host(Namespace):
                 for one in answer.get("instances", []) + answer.get("missing", [])}
 
 
-def becomes(claim: str, value: Callable[[], object], expected: object) -> None:
-    eventually(lambda: value() == expected, lambda: f"{claim}: {value()!r} instead of {expected!r}")
-    if claim:
-        check(True, claim)
-
-
 @contextlib.contextmanager
-def three_hosts(engines: int, *flags: str) -> Iterator[list[Host]]:
+def three_hosts(engines: int, *flags: str) -> Iterator[list[EngineHost]]:
     """The first ones have an engine. The test itself is in their network too."""
-    with contextlib.ExitStack() as stack:
-        lan = Network()
-        stack.callback(lan.end)
-        card = f"to{lan.pid}"
-        lan.ip("link", "add", "test", "type", "veth", "peer", "name", card, "netns",
-               str(os.getpid()))
+    with Network() as lan, contextlib.ExitStack() as stack:
+        subprocess.run(["sh", "-ec", f"ip link add lan type veth peer name test netns {lan.pid}; "
+                        "ip address add 192.0.2.100/24 dev lan; ip link set lan up"], check=True)
         lan.ip("link", "set", "test", "master", "bridge", "up")
-        subprocess.run(["sh", "-ec", f"ip address add 192.0.2.100/24 dev {card}; "
-                        f"ip link set {card} up"], check=True)
-        stack.callback(lambda: subprocess.run(["ip", "link", "delete", card], check=True))
-        hosts = [Host(stack, lan, number, flags) for number in (1, 2, 3)]
+        hosts = [stack.enter_context(EngineHost()) for _ in range(3)]
+        for host in hosts:
+            host.boot(lan, flags)
         for host in hosts[:engines]:
             host.start_engine()
             host.add_image("busybox", BUSYBOX)
@@ -211,8 +174,7 @@ def three_hosts(engines: int, *flags: str) -> Iterator[list[Host]]:
         try:
             yield hosts
         except Exception:
-            for log in sorted(log for host in hosts for log in host.folder.glob("*.log")):
-                print(f"--- the end of {log}\n{log.read_text(errors='replace')[-2000:]}")
+            print(*(host.logs() for host in hosts))
             raise
         finally:
             for host in hosts[:engines]:
@@ -221,11 +183,11 @@ def three_hosts(engines: int, *flags: str) -> Iterator[list[Host]]:
                 host.remove_containers()
 
 
-def everywhere(hosts: list[Host], claim: str, **statuses: str) -> None:
-    becomes(claim, lambda: [host.listed() for host in hosts], [statuses] * len(hosts))
+def everywhere(hosts: list[EngineHost], claim: str, **statuses: str) -> None:
+    becomes(lambda: [host.listed() for host in hosts], [statuses] * len(hosts), claim)
 
 
-def record(host: Host, name: str, states: dict[str, Any]) -> None:
+def record(host: EngineHost, name: str, states: dict[str, Any]) -> None:
     """Only the parts that describe the container, and not this machine."""
     inspected = host.inspect(name)
     kept = {key: inspected[key] for key in ("Id", "Name", "State", "Config", "NetworkSettings")}
@@ -302,20 +264,21 @@ def test_crashes_are_problems_and_other_ends_are_not() -> None:
         host.run(ENGINE, "kill", "killed")
         host.run(ENGINE, "run", "--detach", "--pull=never", "--name=loop", "--restart=always", *WEB,
                  "busybox", "sh", "-c", "busybox sleep 1; exit 3")
-        becomes("another host names the crashes", lambda: sorted(set(re.findall(
+        becomes(lambda: sorted(set(re.findall(
             r"'(\w+)': it has crashed with exit code (\d+)",
             " ".join(hosts[1].daemon.run("status")[1].split())))),
-            [("killed", "137"), ("loop", "3")])
+            [("killed", "137"), ("loop", "3")], "another host names the crashes")
         host.program.kill()
         host.program.wait()
         earlier = len(host.log("containers"))
         host.follow()
-        becomes("they are found again after a restart of the program", lambda: set(re.findall(
-            r"'(\w+)': it has crashed", host.log("containers")[earlier:])), {"killed", "loop"})
+        becomes(lambda: set(re.findall(
+            r"'(\w+)': it has crashed", host.log("containers")[earlier:])), {"killed", "loop"},
+            "they are found again after a restart of the program")
         named = set(re.findall(r"container_failing: container '(\w+)'", host.log("containers")))
         check(named == {"killed", "loop"}, "the others never were a problem", named)
         host.remove_containers()
-        becomes("they end with their containers", lambda: hosts[1].daemon.run("status")[0], 0)
+        becomes(lambda: hosts[1].daemon.run("status")[0], 0, "they end with their containers")
 
 
 def test_a_crash_under_rm_is_a_crash() -> None:
@@ -329,15 +292,16 @@ def test_a_crash_under_rm_is_a_crash() -> None:
 
         for name in ("stopped", "removed", "late"):
             start(name, "trap 'exit 3' HUP; httpd -f & wait")
-            becomes("", lambda: host.listed(name), {name: "passing"})
+            becomes(lambda: host.listed(name), {name: "passing"})
         host.run(ENGINE, "stop", "-t", "1", "stopped")
         host.run(ENGINE, "rm", "--force", *(["--time=0"] * (ENGINE == "podman")), "removed")
         start("done", "exit 0")
         start("early", "exit 4")
         host.run(ENGINE, "kill", "--signal=HUP", "late")
-        becomes("another host names the crashes, and no other end", lambda: set(re.findall(
+        becomes(lambda: set(re.findall(
             r"'(\w+)': it has crashed with exit code (\d+), and the engine has removed it",
-            " ".join(hosts[1].daemon.run("status")[1].split()))), {("early", "4"), ("late", "3")})
+            " ".join(hosts[1].daemon.run("status")[1].split()))), {("early", "4"), ("late", "3")},
+            "another host names the crashes, and no other end")
 
 
 def test_each_kind_of_network_gives_an_address_that_works_or_a_cure() -> None:
@@ -358,18 +322,19 @@ def test_each_kind_of_network_gives_an_address_that_works_or_a_cure() -> None:
         found = {(one["address"], one["port"]) for one in hosts[1].ask("services/web")["instances"]}
         check(found == {(host.address, 8081), (host.address, 80), ("198.51.100.2", 80),
                         (host.address, 8083)}, "each has its address and port", found)
-        becomes("another host names those that it cannot reach", lambda: [
+        becomes(lambda: [
             text in " ".join(hosts[1].daemon.run("status")[1].split())
-            for text in ("not published", "on loopback only")], [True, True])
+            for text in ("not published", "on loopback only")], [True, True],
+            "another host names those that it cannot reach")
 
 
-def answers(host: Host) -> list[str]:
+def answers(host: EngineHost) -> list[str]:
     """Of each available instance."""
     return sorted(get((one["address"], one["port"]), "/", seconds=2)[1]
                   for one in host.ask("services/web").get("instances", []))
 
 
-def says(host: Host, text: str) -> bool:
+def says(host: EngineHost, text: str) -> bool:
     return text in " ".join(host.daemon.run("status")[1].split())
 
 
@@ -381,7 +346,7 @@ def test_shared_and_changing_networks_are_followed() -> None:
         guest = (*SERVER[:-1], SERVER[-1].replace("hostname", "echo guest"))
 
         def serve(claim: str, *names: str) -> None:
-            becomes(claim, lambda: answers(hosts[1]), list(names))
+            becomes(lambda: answers(hosts[1]), list(names), claim)
 
         host.run(*run, "--name=owner", "--publish=80", *idle)
         host.run(*run, "--name=guest", "--network=container:owner", label, *guest)
@@ -390,7 +355,7 @@ def test_shared_and_changing_networks_are_followed() -> None:
                                           "--dry-run"), "a dry run agrees")
         host.run(ENGINE, "stop", "owner")
         host.run(ENGINE, "start", "owner")
-        becomes("a restart of the owner is named", lambda: says(hosts[1], "or restarted"), True)
+        eventually(lambda: says(hosts[1], "or restarted"), "a restart of the owner is named")
         serve("and takes it out")
         host.run(ENGINE, "restart", "-t", "1", "guest")
         serve("the cure works", "guest")
@@ -416,8 +381,9 @@ def test_shared_and_changing_networks_are_followed() -> None:
                    "--label=grapevine.network=direct")
         host.start("alone", label, "--network=none", "--label=grapevine.port=80")
         host.start("unknown", label, "--network=host")
-        becomes("those without network or port are named", lambda: [
-            says(hosts[1], text) for text in ("in no network", "nor exposes a port")], [True, True])
+        becomes(lambda: [
+            says(hosts[1], text) for text in ("in no network", "nor exposes a port")], [True, True],
+            "those without network or port are named")
         serve("one in macvlan has its own address", "direct", "moved")
 
 
@@ -428,8 +394,7 @@ def test_a_killed_container_is_gone_everywhere_at_once() -> None:
         for _ in range(10):
             everywhere(hosts, "", c1="passing")
             killed_at = hosts[0].kill("c1")
-            while any(host.listed() for host in hosts) and time.monotonic() < killed_at + PATIENCE:
-                time.sleep(0.001)
+            eventually(lambda: not any(host.listed() for host in hosts), "it is gone", pause=0.001)
             times.append(time.monotonic() - killed_at)
             hosts[0].run(ENGINE, "wait", "c1")
             hosts[0].run(ENGINE, "restart", "c1")
@@ -451,7 +416,7 @@ def test_the_lists_are_right_after_each_restart() -> None:
         pid = host.inspect("c2")["State"]["Pid"]
         host.engine.terminate()
         host.engine.wait()
-        becomes("", lambda: "container_engine_failing" in host.log("containers"), True)
+        eventually(lambda: "container_engine_failing" in host.log("containers"))
         os.kill(pid, signal.SIGKILL)
         everywhere(hosts, "without the engine, what runs stays and what ends is gone",
                    **passing(1, 3, 4))
@@ -472,14 +437,14 @@ def test_the_lists_are_right_after_each_restart() -> None:
 
         host.program.terminate()
         host.follow("unshare", "--pid", "--mount-proc", "--kill-child")
-        becomes("", lambda: "only the engine reports" in host.log("containers"), True)
+        eventually(lambda: "only the engine reports" in host.log("containers"))
         host.kill("c5")
         everywhere(hosts, "in another pid namespace, events do the work", **passing(1, 6))
         host.program.kill()
-        becomes("its absence is a problem", lambda: says(hosts[1], "grapevine-containers"), True)
+        eventually(lambda: says(hosts[1], "grapevine-containers"), "its absence is a problem")
         everywhere(hosts, "and the containers stay", **passing(1, 6))
         host.follow()
-        becomes("that ends at its return", lambda: says(hosts[1], "grapevine-containers"), False)
+        becomes(lambda: says(hosts[1], "grapevine-containers"), False, "that ends at its return")
 
 
 def failing_seconds(proxy: tuple[str, int], since: float) -> float:
@@ -496,10 +461,10 @@ def failing_seconds(proxy: tuple[str, int], since: float) -> float:
     raise Failed(f"requests to {proxy} still fail")
 
 
-def start_other_proxies(host: Host) -> dict[str, int]:
+def start_other_proxies(host: EngineHost) -> dict[str, int]:
     """Caddy with the example's file, and both proxies without its settings. Returns their ports."""
     (host.folder / "dnsmasq.conf").write_text(
-        host.run(BINARY, "dns", "setup", "dnsmasq", "--state", host.daemon.state) + "\n")
+        host.run(BINARY, "dns", "setup", "dnsmasq", "--state", host.daemon.state))
     host.launch("dnsmasq", "dnsmasq", "--no-daemon", "--no-resolv", "--bind-interfaces",
                 "--listen-address=127.0.0.1", f"--conf-file={host.folder}/dnsmasq.conf")
     recipe = (EXAMPLE / "Caddyfile").read_text()
@@ -528,12 +493,12 @@ def test_proxies_route_to_the_containers_of_the_compose_example() -> None:
         front.run(*compose, "--profile", "proxy", "up", "-d")
         for host in hosts[1:]:
             host.run(*compose, "up", "-d")
-        becomes("", lambda: [one["status"] for one in front.ask("services/web").get(
+        becomes(lambda: [one["status"] for one in front.ask("services/web").get(
             "instances", [])], ["passing"] * 3)
         names = {one["metadata"]["container"] for one in front.ask("services/web")["instances"]}
         proxies = {"Traefik": 8000, **start_other_proxies(front)}
         for name, port in proxies.items():
-            becomes(f"{name} uses the containers of three hosts", lambda: pages(port), names)
+            becomes(lambda: pages(port), names, f"{name} uses the containers of three hosts")
 
         sites = [f"shop-{number}.example.com" for number in range(100)]
         rule = " || ".join(f"Host(`{site}`)" for site in sites)
@@ -542,11 +507,11 @@ def test_proxies_route_to_the_containers_of_the_compose_example() -> None:
                        f"--label=traefik.http.routers.shop.rule={rule}",
                        "--label=traefik.http.services.shop.loadbalancer.server.port=80")
         started_at = time.monotonic()
-        becomes(f"Traefik routes to a new one on another host, by a rule of {len(rule)} bytes",
-                lambda: get((front.address, 8000), "/", sites[-1]), (200, "shop"))
+        becomes(lambda: get((front.address, 8000), "/", sites[-1]), (200, "shop"),
+                f"Traefik routes to a new one on another host, by a rule of {len(rule)} bytes")
         tell(f"{time.monotonic() - started_at:.2f} s after the engine has started it")
 
-        hosts[2].shell("nft 'add table inet t; " + "".join(
+        hosts[2].namespace.shell("nft 'add table inet t; " + "".join(
             f"add chain inet t {hook} {{ type filter hook {hook} priority -400; policy drop; }}; "
             for hook in ("prerouting", "output")) + "'")
         silent_at = time.monotonic()
@@ -557,11 +522,11 @@ def test_proxies_route_to_the_containers_of_the_compose_example() -> None:
             tell(f"a host falls silent: {name} fails requests for {seconds:.1f} s")
         check(max(times["Traefik"], times["Caddy"]) < (3 if TIMED else 30),
               "both recipes stop using it", times)
-        hosts[2].shell("nft delete table inet t")
+        hosts[2].namespace.shell("nft delete table inet t")
 
 
 @contextlib.contextmanager
-def traffic(front: Host, what: str, may_fail: bool = False) -> Iterator[None]:
+def traffic(front: EngineHost, what: str, may_fail: bool = False) -> Iterator[None]:
     """Up to 50 requests a second through Traefik, without retries."""
     def ask() -> tuple[int, str]:
         return get((front.address, 8000), "/", "web.example.com", 2 if may_fail else PATIENCE)
@@ -573,7 +538,7 @@ def traffic(front: Host, what: str, may_fail: bool = False) -> Iterator[None]:
         return results
 
     # Ten in a row reach each server that Traefik has.
-    becomes("", lambda: all(ask()[0] == 200 for _ in range(10)), True)
+    eventually(lambda: all(ask()[0] == 200 for _ in range(10)))
     done = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         sent = pool.submit(send)
@@ -587,7 +552,7 @@ def traffic(front: Host, what: str, may_fail: bool = False) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def compose_hosts(engines: int) -> Iterator[list[Host]]:
+def compose_hosts(engines: int) -> Iterator[list[EngineHost]]:
     """The example runs on the first ones, and Traefik on the last."""
     with three_hosts(engines, *SLOW_DEATHS) as hosts:
         settings = hosts[2].folder / "traefik.yml"
@@ -606,22 +571,22 @@ def compose_hosts(engines: int) -> Iterator[list[Host]]:
         yield hosts
 
 
-def lists_are_true(hosts: list[Host], count: int) -> None:
+def lists_are_true(hosts: list[EngineHost], count: int) -> None:
     """Each host lists that many, and each answers as the container that it is said to be."""
-    def judge(host: Host) -> tuple[int, list[Any], bool]:
+    def judge(host: EngineHost) -> tuple[int, list[Any], bool]:
         listed = host.ask("services/web")
         ids = sorted(one["metadata"]["container"] for one in listed.get("instances", []))
         return len(ids), listed.get("missing", []), answers(host) == ids
 
-    becomes("", lambda: [judge(host) for host in hosts], [(count, [], True)] * len(hosts))
+    becomes(lambda: [judge(host) for host in hosts], [(count, [], True)] * len(hosts))
 
 
-def check_no_alarm(hosts: list[Host]) -> None:
-    becomes("all is well", lambda: hosts[2].daemon.run("status")[0], 0)
+def check_no_alarm(hosts: list[EngineHost]) -> None:
+    becomes(lambda: hosts[2].daemon.run("status")[0], 0, "all is well")
     # A false crash would be reported before this true one.
     hosts[0].run(ENGINE, "run", "--detach", "--pull=never", "--name=marker", "--publish=80",
                  "--label=grapevine.name=marker", "busybox", "sh", "-c", "exit 3")
-    becomes("", lambda: says(hosts[2], "'marker': it has crashed"), True)
+    eventually(lambda: says(hosts[2], "'marker': it has crashed"))
     named = re.findall(r"container_failing: container '(?!marker).*", hosts[0].log("containers"))
     check(not named, "no other container ever was a problem", named)
     paged = json.loads(hosts[2].daemon.run("history", "--kind", "incident", "--json")[1])
@@ -648,7 +613,7 @@ def test_the_commands_of_compose_leave_true_lists_and_no_alarm() -> None:
             host.run(BINARY, "service", "drain", own)
             earlier = len(host.log("containers"))
             host.run(COMPOSE, "restart", "web")
-            becomes("", lambda: "is running" in host.log("containers")[earlier:], True)
+            eventually(lambda: "is running" in host.log("containers")[earlier:])
             check([one["status"] for one in host.ask("services/web")["missing"]] == ["maintenance"],
                   "a drain outlasts a restart")
             host.run(COMPOSE, "stop", "web")
@@ -682,6 +647,7 @@ def test_the_commands_of_compose_leave_true_lists_and_no_alarm() -> None:
         check_no_alarm(hosts)
 
 
+@pytest.mark.timeout(2400)
 def test_twenty_deploys_by_the_recipe_fail_no_request() -> None:
     with compose_hosts(1) as hosts:
         host, front = hosts[0], hosts[2]
@@ -697,7 +663,7 @@ def test_twenty_deploys_by_the_recipe_fail_no_request() -> None:
                     host.run(COMPOSE, "up", "-d", "--no-recreate", "--scale", "web=2")
                 host.run("env", f"VERSION={version}", EXAMPLE / "deploy.sh", "web")
                 lists_are_true(hosts, count)
-                becomes("", versions, [version] * count)
+                becomes(versions, [version] * count)
         check_no_alarm(hosts)
         broken = host.folder / "broken.yaml"
         broken.write_text("services: {web: {command: test -e /nothing}}")
@@ -707,14 +673,3 @@ def test_twenty_deploys_by_the_recipe_fail_no_request() -> None:
             lists_are_true(hosts, 2)
         left = host.run(ENGINE, "ps", "-aq", "--filter=label=grapevine.name=web").split()
         check(versions() == ["21"] * 2 and len(left) == 2, "only the old version remains", left)
-
-
-if __name__ == "__main__":
-    if os.geteuid() != 0:
-        sys.exit("error: these tests start containers, which takes root: run them with sudo")
-    if IN_NAMESPACE not in os.environ:
-        # No route leads out, and all processes end with the shell, which also reaps orphans.
-        os.environ[IN_NAMESPACE] = "1"
-        os.execvp("unshare", ["unshare", "--net", "--pid", "--mount-proc", "--kill-child", "bash",
-                              "-c", '"$@"; exit $?', "init", sys.executable, "-B", *sys.argv])
-    main(globals())

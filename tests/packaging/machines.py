@@ -6,11 +6,13 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from harness.claims import check
-from harness.waiting import Failed, eventually
+from harness.daemons import BINARY
+from harness.networks import Namespace, Network, children
+from harness.waiting import SLOWNESS, Failed, becomes, eventually
 from package import output_of
 
 
@@ -24,20 +26,23 @@ class Machine:
             ["nsenter", "--all", "--root", "--wd", f"--target={self._init}", "bash", "-ec", script],
             env={"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"},
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            timeout=seconds, check=False)
+            timeout=seconds * SLOWNESS, check=False)
 
     def run(self, script: str) -> str:
         done = self.attempt(script)
         if done.returncode != 0:
-            raise Failed(f"{script}\n{done.stdout}\n{self.attempt('journalctl -n 30').stdout}")
+            raise Failed(f"{script}\n{done.stdout}{self.journal()}")
         return done.stdout.strip()
+
+    def journal(self) -> str:
+        return self.attempt("echo; journalctl -n 30").stdout
 
     def shows(self, claim: str, script: str, expected: str) -> None:
         """The script succeeds and prints these words, now or soon."""
-        eventually(lambda: self.attempt(script).stdout.split() == expected.split())
+        becomes(lambda: self.attempt(script).stdout.split(), expected.split(),
+                lambda: claim + self.journal())
         shown = self.run(script)
-        check(shown.split() == expected.split(), claim, shown,
-              self.attempt("echo; journalctl -n 30").stdout)
+        check(shown.split() == expected.split(), claim, shown, self.journal())
 
     def refuses(self, claim: str, script: str, reason: str) -> None:
         done = self.attempt(script)
@@ -98,15 +103,15 @@ def _cgroups(name: str) -> Iterator[list[Path]]:
 
 def _init_of(container: int) -> str:
     with contextlib.suppress(OSError):
-        for child in Path(f"/proc/{container}/task/{container}/children").read_text().split():
+        for child in children(container):
             if (Path(f"/proc/{child}/comm").read_text() == "systemd\n" and
                     Path(f"/proc/{child}/root/run/systemd/private").exists()):
-                return child
+                return str(child)
     return ""
 
 
 @contextlib.contextmanager
-def booted(root: Path, network: Path | None = None, *options: str) -> Iterator[Machine]:
+def booted(root: Path, network: Namespace | None = None, *options: str) -> Iterator[Machine]:
     """In this network namespace, or without a network. The options are for systemd-nspawn."""
     console, name = root.with_name("console"), f"gv-{os.urandom(6).hex()}"
     # Without a systemd on this machine, nothing can give the container a unit.
@@ -115,14 +120,16 @@ def booted(root: Path, network: Path | None = None, *options: str) -> Iterator[M
     with console.open("w") as log, _cgroups(name) as cgroups, subprocess.Popen(
             ["sh", "-ec", enter, " ".join(map(str, cgroups)) if unit else "",
              "setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--boot",
-             f"--network-namespace-path={network}" if network else "--private-network",
+             f"--network-namespace-path=/proc/{network.pid}/ns/net" if network
+             else "--private-network",
              "--capability=CAP_NET_ADMIN",  # Its units may configure that network, as on a host.
              "--resolv-conf=off", "--register=no", *unit, "--link-journal=no",
              f"--machine={name}", f"--directory={root}", *options],
             env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
             stdin=subprocess.DEVNULL, stdout=log, stderr=log) as container:
         try:
-            eventually(lambda: container.poll() is not None or _init_of(container.pid))
+            eventually(lambda: container.poll() is not None or _init_of(container.pid),
+                       console.read_text)
             if not (init := _init_of(container.pid)):
                 raise Failed(f"it does not boot: {console.read_text()}")
             machine = Machine(root, init)
@@ -130,3 +137,39 @@ def booted(root: Path, network: Path | None = None, *options: str) -> Iterator[M
             yield machine
         finally:
             container.terminate()
+
+
+class Machines:
+    """Machines of one network that can run BINARY. They end with `resources`."""
+
+    def __init__(self, resources: contextlib.ExitStack, *boot_options: str) -> None:
+        self.network = resources.enter_context(Network())
+        self.machines: dict[str, Machine] = {}
+        self.places: dict[str, Namespace] = {}
+        self._resources, self._boot_options = resources, boot_options
+
+    def add(self, name: str, template: Path) -> Machine:
+        """A fresh machine at a new address, also if there was one of that name before."""
+        root = self._resources.enter_context(copy_of(template))
+        copy_libraries(BINARY, root)
+        (root / "etc/hostname").write_text(f"{name}\n")
+        (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
+        self.places[name] = self.network.attach()
+        return self.boot(name, root)
+
+    def add_with_names(self, names: Sequence[str], template: Path) -> list[Machine]:
+        """They know each other by name."""
+        added = [self.add(name, template) for name in names]
+        for machine in added:
+            (machine.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(
+                f"{self.places[name].address} {name} {name}.example\n" for name in names))
+        return added
+
+    def boot(self, name: str, root: Path | None = None) -> Machine:
+        self.machines[name] = self._resources.enter_context(
+            booted(root or self.machines[name].root, self.places[name], *self._boot_options))
+        return self.machines[name]
+
+    def reboot(self, name: str) -> None:
+        self.machines[name].power_off()
+        self.boot(name)

@@ -5,17 +5,20 @@ import sys
 import tempfile
 from pathlib import Path
 
+import pytest
+
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples/raspberry-pi"
 sys.path.append(str(EXAMPLE))
 
 import package
 import roots
 from emulation import EMULATORS, emulated
-from harness.agents import main
 from harness.claims import check, tell
 from harness.daemons import BINARY
 from machines import booted, copy_of
 from package import CHECKOUT, output_of
+
+pytestmark = pytest.mark.timeout(1800)
 
 
 def test_the_packages_have_their_architecture() -> None:
@@ -30,6 +33,7 @@ def test_golden_bytes_and_arithmetic_are_the_same() -> None:
              output_of(*emulated(architecture, "test_portable")).splitlines()[-1])
 
 
+@pytest.mark.timeout(7200)
 def test_traces_are_the_same() -> None:
     for architecture in EMULATORS:
         with tempfile.TemporaryDirectory() as folder:
@@ -66,7 +70,3 @@ def test_cloud_init_sets_up_a_card() -> None:
             machine.run("""mount -t tmpfs none /sys/class; mkdir -p /sys/class/leds/ACT
                 touch /sys/class/leds/ACT/brightness; systemctl restart grapevine-table""")
             machine.shows("the LED is on", "tail -qn 1 /sys/class/leds/ACT/*", "1 none")
-
-
-if __name__ == "__main__":
-    main(globals())

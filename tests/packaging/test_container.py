@@ -4,24 +4,31 @@ import contextlib
 import functools
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import pytest
+
 import image
 import package
-from harness.agents import KEY, main
+from harness.agents import KEY
 from harness.claims import check, tell
 from harness.daemons import BINARY
 from harness.networks import Namespace, Network
-from harness.waiting import eventually
+from harness.waiting import becomes, eventually
 from nodes import Node, read_manifest
 from package import output_of
 
+pytestmark = pytest.mark.timeout(1200)
+
 FILES = package.HERE / "container"
 DAEMON_SET, POD = FILES / "daemonset.yaml", FILES / "pod.yaml"
+SCHEMAS = package.CHECKOUT / "build/schemas"
 RESTRICTED = ("--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges")
 # Podman's defaults may be above what this machine allows.
 ENGINE = """[containers]
@@ -36,9 +43,8 @@ events_logger = "none"
 
 @contextlib.contextmanager
 def engine(host: Namespace, hosts_file: str = "") -> Iterator[Callable[..., str]]:
-    """A Podman with storage and networks of its own. The host ends with it."""
+    """A Podman with storage and networks of its own."""
     with contextlib.ExitStack() as stack:
-        stack.callback(host.end)
         work = stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-"))
         Path(work, "engine.conf").write_text(ENGINE.format(work=work))
         Path(work, "hosts").write_text(hosts_file)
@@ -61,7 +67,7 @@ def archive() -> Path:
 
 def test_daemons_in_host_and_bridge_networks_meet() -> None:
     tell(f"the image has {archive().stat().st_size / 1e6:.0f} MB")
-    with engine(Namespace()) as podman:
+    with Namespace() as host, engine(host) as podman:
         name = podman("load", "--quiet", "--input", archive()).split()[-1]
         podman("network", "create", "--subnet=192.0.2.0/24", "lan")
         for member, network in (("beta", "lan"), ("alpha", "host")):
@@ -91,22 +97,22 @@ def two_nodes() -> Iterator[list[Node]]:
     sources = {"secretKeyRef/grapevine/keys": KEY,
                "configMapKeyRef/grapevine/pod-network": "10.244.0.0/16"}
     with contextlib.ExitStack() as stack:
-        lan, nodes = Network(), []
-        stack.callback(lan.end)
+        lan, nodes = stack.enter_context(Network()), []
         for number in (1, 2):
             root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-")))
-            host = Namespace()
+            host = lan.attach()
             podman = stack.enter_context(engine(host, f"192.0.2.1 {seeds}\n192.0.2.2 {seeds}\n"))
             podman("load", "--quiet", "--input", archive())
             nodes.append(Node(number, host, podman, root, sources))
-            lan.connect(host, f"{nodes[-1].address}/24")
             host.ip("route", "add", f"10.244.{3 - number}.0/24", "via", f"192.0.2.{3 - number}")
         yield nodes
 
 
 def start_daemon(node: Node) -> None:
     node.play_daemon_set(DAEMON_SET)
+    begun = time.monotonic()
     eventually(node.probes_pass, f"the probes of {node.name} pass")
+    tell(f"{node.name} is ready after {time.monotonic() - begun:.1f} s")
 
 
 def check_listed(claim: str, node: Node, pod: str, *addresses: str) -> None:
@@ -116,9 +122,8 @@ def check_listed(claim: str, node: Node, pod: str, *addresses: str) -> None:
             return [said]
         return sorted(one["address"] for one in json.loads(said)["instances"])
 
-    eventually(lambda: listed() == list(addresses),
-               lambda: (claim, listed(), node.shell(
-                   f"{node.name}-grapevine", "grapevine status; grapevine service show web")))
+    becomes(listed, list(addresses), lambda: f"{claim}: " + node.shell(
+        f"{node.name}-grapevine", "grapevine status; grapevine service show web"))
 
 
 def check_access(node: Node, pod: str, outsider: Node) -> None:
@@ -171,8 +176,7 @@ def test_the_daemon_set_serves_pods() -> None:
         first.delete("replica")
         check_listed("a deleted pod is not listed", second, "far", "10.244.1.2", "10.244.2.2")
         status = "grapevine status > /dev/null || grapevine status"
-        eventually(lambda: not second.shell("far-register", status),
-                   lambda: ("none of this is a problem", second.shell("far-register", status)))
+        becomes(lambda: second.shell("far-register", status), "", "none of this is a problem")
         first.podman("stop", "early-web")
         check_listed("a pod whose application has ended is not listed", second, "far", "10.244.2.2")
 
@@ -181,7 +185,7 @@ def check_schema(file: Path, key: str, *validator: str) -> None:
     def validate(path: Path) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             [sys.executable, "-m", *validator, path], capture_output=True, text=True, check=False,
-            env={**os.environ, "PYTHONPATH": str(package.CHECKOUT / "build/schemas")})
+            env={**os.environ, "PYTHONPATH": str(SCHEMAS)})
 
     done = validate(file)
     check(done.returncode == 0, f"{file.name} is valid", done.stdout, done.stderr)
@@ -192,12 +196,18 @@ def check_schema(file: Path, key: str, *validator: str) -> None:
         check(done.returncode != 0 and "misspelled" in done.stdout, "a misspelled key is not", done)
 
 
+def fetch_schemas() -> None:
+    wanted, stamp = (folder / "requirements.txt" for folder in (Path(__file__).parent, SCHEMAS))
+    if not stamp.exists() or stamp.read_text() != wanted.read_text():
+        shutil.rmtree(SCHEMAS, ignore_errors=True)
+        output_of(sys.executable, "-m", "pip", "install", "--quiet", "--no-deps",
+                  "--target", SCHEMAS, "-r", wanted)
+        shutil.copy(wanted, stamp)
+
+
 def test_the_files_match_their_schemas() -> None:
+    fetch_schemas()
     check_schema(FILES / "compose.yaml", "read_only",
                  "check_jsonschema", "--builtin-schema", "vendor.compose-spec")
     check_schema(DAEMON_SET, "hostNetwork", "kubernetes_validate", "--strict")
     check_schema(POD, "preStop", "kubernetes_validate", "--strict")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -5,33 +5,30 @@ The tests share the hosts that the tutorial has set up, and each leaves the serv
 
 import collections
 import contextlib
-import functools
 import json
 import re
 import shutil
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 import package
-import roots
-from harness.agents import main
 from harness.claims import check, tell
-from harness.daemons import BINARY
-from harness.hosts import Network
 from harness.pages import Example, read_examples
 from harness.waiting import eventually
-from machines import Machine, booted, copy_libraries, copy_of
-from package import CHECKOUT, output_of
+from machines import Machines
+from package import CHECKOUT
+from templates import root_with_servers
+
+pytestmark = pytest.mark.timeout(1800)
 
 PAGE = "docs/tutorial/first-service.md"
 HOSTS = ("alpha", "beta", "gamma")
-INSTALLABLE = ("gunicorn", "bind9-dnsutils", "nginx", "curl", "haproxy", "socat", "procps",
-               "systemd-resolved", "dnsmasq", "unbound", "iproute2")
 DEPLOYS = 20
 REQUESTS_PER_SECOND = 200
 # Gunicorn's worker runs this at its exit. Its port stays open meanwhile, and nobody answers.
@@ -54,51 +51,21 @@ print(os.getpid(), file=open("/run/late.pid", "w"), flush=True)
 while True:
     server.accept()[0].close()
 """
-RESOURCES = contextlib.ExitStack()
 
 
-def package_of_the_program(work: Path) -> Path:
-    """The package with BINARY as its program. CMake only configures, for its install rules."""
-    folder = work / "build"
-    output_of("cmake", "-S", CHECKOUT, "-B", folder, "-G", "Ninja", "-DGRAPEVINE_TESTS=OFF",
-              "-DGRAPEVINE_WEB=OFF")
-    for name in ("grapevine", "grapevine-portable"):
-        shutil.copy(BINARY, folder / name)
-    return package.make_deb(package.read_build(folder), work / "deb", work)
-
-
-class Site:
+class Site(Machines):
     """The hosts of the tutorial, and a reader who follows it."""
 
-    def __init__(self) -> None:
+    def __init__(self, resources: contextlib.ExitStack, deb: Path) -> None:
+        super().__init__(resources)
         self.examples = read_examples(PAGE, (CHECKOUT / PAGE).read_text())
-        self.machines: dict[str, Machine] = {}
         self.version = 2  # At the end of the tutorial.
         self._invitation = ""
-        self._network = RESOURCES.enter_context(Network())
-        self._roots: dict[str, Path] = {}
-        work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
-        deb = package_of_the_program(Path(work))
-        template = roots.bootable(roots.own_suite(), installable=INSTALLABLE)
         for name in HOSTS:
-            root = self._roots[name] = RESOURCES.enter_context(copy_of(template))
-            shutil.copy(deb, root / "root")
-            copy_libraries(BINARY, root)
-            (root / "etc/hostname").write_text(f"{name}\n")
-            (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
-            self._boot(name)
-            self.machines[name].run("apt-get install -y systemd-resolved iproute2 && "
-                                    "systemctl start dbus systemd-resolved")
-
-    def in_network_of(self, name: str) -> list[str]:
-        return ["nsenter", f"--net={self._namespace(name)}"]
-
-    def _namespace(self, name: str) -> Path:
-        return Path(f"/proc/{self._network.host(name).first_process}/ns/net")
-
-    def _boot(self, name: str) -> None:
-        self.machines[name] = RESOURCES.enter_context(
-            booted(self._roots[name], self._namespace(name)))
+            machine = self.add(name, root_with_servers())
+            shutil.copy(deb, machine.root / "root")
+            machine.run("apt-get install -y systemd-resolved iproute2 && "
+                        "systemctl start dbus systemd-resolved")
 
     def _paste(self, example: Example) -> str:
         """On the hosts that the last sentence before it names. Returns the last one's output."""
@@ -118,16 +85,18 @@ class Site:
             said = " ".join(example.said.split())
             if "Cut the power of beta" in said:
                 # First the cable, or the kernel would tell the others that the ports are closed.
-                output_of(*self.in_network_of("beta"), "ip", "link", "set", "lan", "down")
+                self.places["beta"].ip("link", "set", "lan", "down")
                 self.machines["beta"].kill()
             if "Switch beta on again" in said:
-                output_of(*self.in_network_of("beta"), "ip", "link", "set", "lan", "up")
-                self._boot("beta")
+                self.places["beta"].ip("link", "set", "lan", "up")
+                self.boot("beta")
             expected = following.text if following and following.kind == "output" else ""
             gamma = self.machines["gamma"]
             # The reader looks again only where the page says that it takes time.
             if re.search("A moment later|Within a few seconds", said):
-                eventually(lambda: ends_with(gamma.attempt(example.text).stdout, expected))
+                eventually(lambda: ends_with(gamma.attempt(example.text).stdout, expected),
+                           lambda: f"{example.place}: {gamma.attempt(example.text).stdout}"
+                           + gamma.journal())
             shown = self._paste(example)
             check(ends_with(shown, expected), f"{example.place}: {example.section}",
                   shown, gamma.attempt("journalctl -n 40").stdout)
@@ -152,19 +121,19 @@ def ends_with(shown: str, expected: str) -> bool:
     return not lines or sorted(shown.splitlines()[-len(lines):]) == sorted(lines)
 
 
-@functools.cache
-def site() -> Site:
-    made = Site()
+@pytest.fixture(scope="module")
+def site(resources: contextlib.ExitStack, deb: Path) -> Site:
+    made = Site(resources, deb)
     made.follow_tutorial()
     made.machines["gamma"].run("apt-get install -y bind9-dnsutils")
     return made
 
 
 @contextlib.contextmanager
-def load() -> Iterator[collections.Counter[str]]:
+def load(site: Site) -> Iterator[collections.Counter[str]]:
     """Requests to the proxy on gamma. The outcomes are counted when the `with` has ended."""
     outcomes: collections.Counter[str] = collections.Counter()
-    with subprocess.Popen([*site().in_network_of("gamma"), sys.executable,
+    with subprocess.Popen([*site.places["gamma"].enter, sys.executable,
                            Path(__file__).with_name("load.py"), str(REQUESTS_PER_SECOND)],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
         assert client.stdout
@@ -179,8 +148,8 @@ def failures(outcomes: collections.Counter[str]) -> dict[str, int]:
 
 
 @contextlib.contextmanager
-def unit_changed(setting: str) -> Iterator[None]:
-    servers = [site().machines[name] for name in ("alpha", "beta")]
+def unit_changed(site: Site, setting: str) -> Iterator[None]:
+    servers = [site.machines[name] for name in ("alpha", "beta")]
     for server in servers:
         server.run(f"""mkdir -p {DROP_INS}; printf '[Service]\n{setting}\n' > {DROP_INS}/test.conf
             systemctl daemon-reload""")
@@ -189,9 +158,9 @@ def unit_changed(setting: str) -> Iterator[None]:
         server.run(f"rm {DROP_INS}/test.conf; systemctl daemon-reload")
 
 
-def check_deploys(proxy: str) -> None:
+def check_deploys(site: Site, proxy: str) -> None:
     """Every fourth version needs 3 s to stop."""
-    gamma = site().machines["gamma"]
+    gamma = site.machines["gamma"]
     # The daemon remembers the tutorial's DNS question, and each stop would wait a fixed time for
     # that client. This delay would hide a renderer that confirms too early.
     gamma.run("systemctl stop grapevine-render; systemctl restart grapevine grapevine-render")
@@ -200,36 +169,36 @@ def check_deploys(proxy: str) -> None:
                 "grep -c 'view has settled'", "1")
     gamma.shows("the renderer is the only reader",
                 "grapevine service readers web | awk 'NR > 1 {print $2}'", "renderer")
-    first, seconds = site().version, []
-    with load() as outcomes:
+    first, seconds = site.version, []
+    with load(site) as outcomes:
         for number in range(DEPLOYS):
             begun = time.monotonic()
-            site().deploy(stop_seconds=3 if number % 4 == 0 else 0)
+            site.deploy(stop_seconds=3 if number % 4 == 0 else 0)
             seconds.append(time.monotonic() - begun)
     tell(f"{outcomes.total()} requests in {sum(seconds):.0f} s; a deploy of both hosts takes "
          f"{statistics.median(seconds):.1f} s in the median, and at most {max(seconds):.1f} s")
     check(not failures(outcomes), f"no request fails in {DEPLOYS} deploys behind {proxy}",
           failures(outcomes), gamma.run("journalctl -n 50"))
     check(outcomes.total() >= 0.99 * REQUESTS_PER_SECOND * sum(seconds), "the load has its rate")
-    silent = {f"version {version} on {name}" for version in range(first, site().version)
+    silent = {f"version {version} on {name}" for version in range(first, site.version)
               for name in ("alpha", "beta")} - set(outcomes)
     check(not silent, "each version has answered on each host", silent)
 
 
-def check_requests_fail_without_the_drain(proxy: str) -> None:
-    site().deploy(stop_seconds=3)
-    with unit_changed("ExecStop="), load() as outcomes:
-        site().deploy()
+def check_requests_fail_without_the_drain(site: Site, proxy: str) -> None:
+    site.deploy(stop_seconds=3)
+    with unit_changed(site, "ExecStop="), load(site) as outcomes:
+        site.deploy()
     check(failures(outcomes), f"without ExecStop, requests fail behind {proxy}", outcomes)
     tell(f"{failures(outcomes)} of {outcomes.total()}")
 
 
-def test_the_tutorial() -> None:
-    site()
+def test_the_tutorial(site: Site) -> None:
+    """The fixture follows it, and checks each output."""
 
 
-def test_a_drop_in_for_a_unit_with_its_own_user() -> None:
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+def test_a_drop_in_for_a_unit_with_its_own_user(site: Site) -> None:
+    alpha, gamma = site.machines["alpha"], site.machines["gamma"]
     alpha.run("""cd /etc/systemd/system; mkdir shop.service.d
         printf '%s\n' [Service] User=nobody ProtectSystem=strict NoNewPrivileges=yes \
             'ExecStart=gunicorn --worker-tmp-dir /dev/shm --chdir /srv --bind :8081 web:app' \
@@ -245,8 +214,8 @@ def test_a_drop_in_for_a_unit_with_its_own_user() -> None:
     alpha.shows("the stop has succeeded", "systemctl show --value -p Result shop", "success")
 
 
-def test_a_drop_in_for_a_unit_that_forks_and_has_its_own_stop() -> None:
-    beta = site().machines["beta"]
+def test_a_drop_in_for_a_unit_that_forks_and_has_its_own_stop(site: Site) -> None:
+    beta = site.machines["beta"]
     beta.run("""apt install -y nginx procps; cd /etc/systemd/system; mkdir nginx.service.d
         for twice in 1 2; do
             grapevine service unit ng --port 80 --tcp --unit nginx > nginx.service.d/grapevine.conf
@@ -272,8 +241,8 @@ def test_a_drop_in_for_a_unit_that_forks_and_has_its_own_stop() -> None:
         systemctl restart grapevine; grapevine service wait ng; systemctl disable --now nginx""")
 
 
-def test_a_drop_in_for_a_unit_that_writes_its_pid_file_late() -> None:
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+def test_a_drop_in_for_a_unit_that_writes_its_pid_file_late(site: Site) -> None:
+    alpha, gamma = site.machines["alpha"], site.machines["gamma"]
     (alpha.root / "srv/late.py").write_text(LATE_FORKER)
     alpha.run("""cd /etc/systemd/system; mkdir late.service.d
         printf '%s\n' [Service] Type=forking PIDFile=/run/late.pid \
@@ -296,8 +265,8 @@ def test_a_drop_in_for_a_unit_that_writes_its_pid_file_late() -> None:
     alpha.run("systemctl start late; grapevine service wait late; systemctl stop late")
 
 
-def test_a_unit_that_was_printed_again_with_another_port() -> None:
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+def test_a_unit_that_was_printed_again_with_another_port(site: Site) -> None:
+    alpha, gamma = site.machines["alpha"], site.machines["gamma"]
     write = ("grapevine service unit moved --port {0} --http / -- gunicorn --chdir /srv web:app "
              "--bind :{0} > /etc/systemd/system/moved.service; systemctl daemon-reload").format
     listed = "dig @127.0.0.1 -p 8600 +short moved.service.grapevine.internal SRV | cut -d' ' -f3"
@@ -315,9 +284,9 @@ def test_a_unit_that_was_printed_again_with_another_port() -> None:
     alpha.run("systemctl stop moved")
 
 
-def test_the_units_work_where_systemd_knows_no_newer_system_call() -> None:
+def test_the_units_work_where_systemd_knows_no_newer_system_call(site: Site) -> None:
     """A call that is taken out of a unit's list gets the answer of one that was never in it."""
-    alpha = site().machines["alpha"]
+    alpha = site.machines["alpha"]
     units = [file.name for file in package.HERE.glob("*.service")
              if "SystemCallFilter=" in file.read_text()]
     check(units == ["grapevine.service"], "only the daemon's unit has a list of calls", units)
@@ -335,10 +304,10 @@ def test_the_units_work_where_systemd_knows_no_newer_system_call() -> None:
         grapevine service wait web --count 2 --readers""")
 
 
-def test_a_reload_fails_for_a_bad_service_file() -> None:
-    alpha, file = site().machines["alpha"], "/etc/grapevine/services.d/db.toml"
+def test_a_reload_fails_for_a_bad_service_file(site: Site) -> None:
+    alpha, file = site.machines["alpha"], "/etc/grapevine/services.d/db.toml"
     alpha.run(f"""printf 'name = "db"\nport = 5432\n' > {file}; systemctl reload grapevine""")
-    site().machines["gamma"].run("grapevine service wait db")
+    site.machines["gamma"].run("grapevine service wait db")
     alpha.refuses("the reload fails", f"sed -i s/port/prot/ {file}; systemctl reload grapevine",
                   "failed")
     alpha.shows("the journal names the file",
@@ -347,9 +316,9 @@ def test_a_reload_fails_for_a_bad_service_file() -> None:
     alpha.run(f"rm {file}; systemctl reload grapevine")
 
 
-def test_programs_start_and_are_listed_whatever_their_daemon_does() -> None:
+def test_programs_start_and_are_listed_whatever_their_daemon_does(site: Site) -> None:
     """`web` is restarted during each fault, and `wrapped` too. `steady` runs through all."""
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    alpha, gamma = site.machines["alpha"], site.machines["gamma"]
     config, state = "/etc/grapevine/grapevine.toml", "/var/lib/grapevine"
     server = "gunicorn --chdir /srv web:app --bind"
     alpha.run(f"""systemctl stop grapevine; cp -a {state} /srv/backup; systemctl start grapevine
@@ -376,7 +345,7 @@ def test_programs_start_and_are_listed_whatever_their_daemon_does() -> None:
     pids = "systemctl show --value -p MainPID steady web wrapped"
     steady = alpha.run(pids).split()[0]
     for fault, (begin, repair) in faults.items():
-        with load() as outcomes:
+        with load(site) as outcomes:
             alpha.run(f"{begin}; systemctl reset-failed; systemctl restart web wrapped")
             gamma.shows(f"the programs answer beside a daemon that is {fault}",
                         "curl -s 192.0.2.1:808{0,2,3} | grep -c alpha", "3")
@@ -398,31 +367,31 @@ def test_programs_start_and_are_listed_whatever_their_daemon_does() -> None:
     alpha.run("systemctl stop steady wrapped")
 
 
-def test_deploys_behind_nginx() -> None:
-    gamma = site().machines["gamma"]
+def test_deploys_behind_nginx(site: Site) -> None:
+    gamma = site.machines["gamma"]
     gamma.run(": > /var/log/nginx/error.log")
-    check_deploys("nginx")
+    check_deploys(site, "nginx")
     errors = gamma.run("sed -n /upstream/p /var/log/nginx/error.log")
     check(not errors, "nginx has repeated no request", errors)
-    check_requests_fail_without_the_drain("nginx")
+    check_requests_fail_without_the_drain(site, "nginx")
 
 
-def test_a_program_that_systemd_kills_returns_to_the_lists() -> None:
-    site().deploy(stop_seconds=3600)
+def test_a_program_that_systemd_kills_returns_to_the_lists(site: Site) -> None:
+    site.deploy(stop_seconds=3600)
     # Long enough for ExecStop on a busy machine, and below the 30 s after which Gunicorn kills.
-    with unit_changed("TimeoutStopSec=15"), load() as outcomes:
-        site().deploy()
+    with unit_changed(site, "TimeoutStopSec=15"), load(site) as outcomes:
+        site.deploy()
     for name in ("alpha", "beta"):
-        site().machines[name].shows(f"systemd has killed the program on {name}",
-                                    "journalctl -u web | grep -c 'stop-sigterm.* timed out'", "1")
+        site.machines[name].shows(f"systemd has killed the program on {name}",
+                                  "journalctl -u web | grep -c 'stop-sigterm.* timed out'", "1")
     check(not failures(outcomes), "no request fails", failures(outcomes))
-    site().machines["gamma"].shows(
+    site.machines["gamma"].shows(
         "both hosts answer again", "curl -s localhost localhost | sort",
-        f"version {site().version} on alpha version {site().version} on beta")
+        f"version {site.version} on alpha version {site.version} on beta")
 
 
-def test_deploys_behind_haproxy() -> None:
-    gamma = site().machines["gamma"]
+def test_deploys_behind_haproxy(site: Site) -> None:
+    gamma = site.machines["gamma"]
     gamma.run("""systemctl disable --now grapevine-render nginx
         apt install -y haproxy socat procps  # The reload of its unit needs kill.
         rm /etc/grapevine/render.d/*
@@ -440,16 +409,16 @@ def test_deploys_behind_haproxy() -> None:
     gamma.shows("large weights are scaled down", weights, "1 1 256")
     gamma.run("grapevine service deregister web")
     gamma.shows("two servers remain", weights, "1 1")
-    check_deploys("HAProxy")
+    check_deploys(site, "HAProxy")
     gamma.shows("HAProxy was not reloaded", f"{ask('info')} | grep ^Pid:", worker)
     gamma.shows("and has repeated no request",  # The columns wretr and wredis.
                 f"{ask('stat')} | grep ^web,BACKEND | cut -d, -f16,17", "0,0")
-    check_requests_fail_without_the_drain("HAProxy")
+    check_requests_fail_without_the_drain(site, "HAProxy")
 
 
-def test_a_stop_waits_for_a_renderer_whose_daemon_has_just_restarted() -> None:
+def test_a_stop_waits_for_a_renderer_whose_daemon_has_just_restarted(site: Site) -> None:
     """The renderer then writes nothing for some seconds, until its view has settled."""
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    alpha, gamma = site.machines["alpha"], site.machines["gamma"]
     for _ in range(3):  # The stop races with the renderer's reconnection.
         gamma.run("systemctl restart grapevine")
         gamma.shows("the renderer is a reader again",
@@ -459,8 +428,8 @@ def test_a_stop_waits_for_a_renderer_whose_daemon_has_just_restarted() -> None:
         alpha.run("systemctl restart web; grapevine service wait web --count 2 --readers")
 
 
-def test_the_lines_for_systemd_resolved_keep_the_other_names() -> None:
-    gamma = site().machines["gamma"]
+def test_the_lines_for_systemd_resolved_keep_the_other_names(site: Site) -> None:
+    gamma = site.machines["gamma"]
     gamma.run("""apt install -y systemd-resolved dnsmasq-base iproute2
         systemctl start dbus systemd-resolved
         systemd-run --unit upstream dnsmasq -k --no-resolv --bind-interfaces \
@@ -506,8 +475,3 @@ def test_the_lines_for_systemd_resolved_keep_the_other_names() -> None:
     gamma.run("systemctl disable --now systemd-resolved; systemctl stop upstream")
     gamma.shows("a resolver that was stopped does not count",
                 "grapevine dns setup 2>&1 | grep -c 'none of these resolvers'", "1")
-
-
-if __name__ == "__main__":
-    with RESOURCES:
-        main(globals())

@@ -7,13 +7,16 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 import package
 import roots
-from harness.agents import main
 from harness.claims import check, tell
 from harness.daemons import BINARY
 from machines import Machine, booted, copy_libraries, copy_of
 from package import output_of
+
+pytestmark = pytest.mark.timeout(1800)
 
 BUILD = Path(BINARY).parent
 CONFIG = "/etc/grapevine/grapevine.toml"
@@ -118,7 +121,7 @@ def check_package(suite: str) -> None:
 
 def test_the_package_on_debian_12() -> None:
     if roots.own_suite() != "bookworm":
-        return tell("skipped: a program does not run on a release older than that of its build")
+        pytest.skip("a program does not run on a release older than that of its build")
     check_package("bookworm")
 
 
@@ -220,7 +223,7 @@ def test_the_tarball() -> None:
 def test_the_scripts_of_the_rpm() -> None:
     """On Debian, whose libraries rpm does not know."""
     if package.read_build(BUILD).architecture != "amd64":
-        return tell("skipped: there is an rpm only for amd64")
+        pytest.skip("there is an rpm only for amd64")
     rpm, _, _ = package.make_for_other_distributions(BUILD, package.OUTPUT)
     install = "rpm --upgrade --replacepkgs --nodeps /srv/*.rpm"
     with copy_of(roots.bootable("trixie", "rpm"), rpm) as root, booted(root) as machine:
@@ -247,7 +250,3 @@ def test_cmake_install_with_another_prefix() -> None:
 
 def test_lintian_reports_no_error() -> None:
     tell(output_of("lintian", "--allow-root", "--fail-on", "error", packages()[0]))
-
-
-if __name__ == "__main__":
-    main(globals())

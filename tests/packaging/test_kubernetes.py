@@ -6,19 +6,22 @@ They are part of `./dev test platforms`. Nothing runs a pod here: test_container
 import contextlib
 import os
 import subprocess
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 import package
-from harness.agents import main
 from harness.claims import check
-from harness.daemons import BINARY, Daemon, end_with_parent
+from harness.daemons import BINARY, Daemon
 from harness.networks import Namespace
 from harness.pages import read_examples
-from harness.waiting import eventually
+from harness.processes import Processes
+from harness.waiting import PATIENCE, becomes
 from package import output_of
-from test_platforms import fetched
+from templates import fetched
+
+pytestmark = pytest.mark.timeout(1200)
 
 PAGE = "packaging/README.md"
 TOKEN = "of-the-test"
@@ -36,34 +39,26 @@ def block(first_words: str) -> str:
     return text
 
 
-class Place(contextlib.ExitStack):
+class Place(Processes):
     """A network namespace and a folder, for the programs of one environment of conda-forge."""
 
     def __init__(self, programs: Path) -> None:
-        super().__init__()
-        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="gv-")))
-        self.network = Namespace()
-        self.callback(self.network.end)
-        self._environment = {
-            "PATH": f"{programs}/bin:{Path(BINARY).resolve().parent}:{os.environ['PATH']}",
-            "HOME": str(self.folder), "KUBECONFIG": f"{self.folder}/kubeconfig"}
+        super().__init__(
+            PATH=f"{programs}/bin:{Path(BINARY).resolve().parent}:{os.environ['PATH']}")
+        self.variables["KUBECONFIG"] = f"{self.folder}/kubeconfig"
+        self.prefix = self.enter_context(Namespace()).enter
 
     def start(self, command: str) -> None:
-        log = self.enter_context((self.folder / "log").open("a"))
-        process = self.enter_context(subprocess.Popen(
-            [*self.network.enter, *command.split()], env=self._environment, cwd=self.folder,
-            stdout=log, stderr=log, preexec_fn=end_with_parent))
-        self.callback(process.kill)
+        self.launch(command.split()[0], *command.split())
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([*self.network.enter, "bash", "-ec", script], cwd=package.CHECKOUT,
-                              env=self._environment, text=True, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=180, check=False)
+        return subprocess.run([*self.prefix, "bash", "-ec", script], cwd=package.CHECKOUT,
+                              env=self.variables, text=True, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, timeout=3 * PATIENCE, check=False)
 
     def shows(self, claim: str, script: str, expected: str) -> None:
-        eventually(lambda: self.attempt(script).stdout.strip() == expected, seconds=180)
-        shown = self.attempt(script).stdout.strip()
-        check(shown == expected, claim, shown, (self.folder / "log").read_text()[-3000:])
+        becomes(lambda: self.attempt(script).stdout.strip(), expected,
+                lambda: claim + self.logs(), seconds=180)
 
 
 @contextlib.contextmanager
@@ -107,7 +102,7 @@ def test_coredns_forwards_to_the_daemon() -> None:
     with Place(fetched("coredns", "coredns")) as place:
         daemon = place.enter_context(Daemon(
             "--overlay", "prod", "--bind", "127.0.0.1:0", "--dns-bind", "127.0.0.1:8600",
-            prefix=place.network.enter))
+            prefix=place.prefix))
         (place.folder / "Corefile").write_text(
             block("grapevine.internal:53").replace("ADDRESS", "127.0.0.1:8600"))
         place.start("coredns")
@@ -116,7 +111,3 @@ def test_coredns_forwards_to_the_daemon() -> None:
         check(done.returncode == 0, "a service is registered", done.stdout)
         place.shows("CoreDNS resolves it", "dig @127.0.0.1 +short web.service.grapevine.internal",
                     "192.0.2.7")
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -7,19 +7,18 @@ import contextlib
 import os
 import re
 import shutil
-import tempfile
 from pathlib import Path
 
-from harness.agents import main
-from harness.claims import check, skip
-from harness.daemons import BINARY
-from harness.hosts import Network
+import pytest
+
+from harness.claims import check
 from harness.pages import read_examples
 from harness.waiting import Failed
-from machines import Machine, booted, copy_libraries, copy_of
+from machines import Machines
 from package import CHECKOUT, output_of
-from test_deploys import package_of_the_program
-from test_provisioning import blank_root
+from templates import blank_root
+
+pytestmark = pytest.mark.timeout(7200)
 
 PAGE = "docs/tutorial/pipeline.md"
 FIRST = ("zookeeper-1", "kafka-1", "samza-1", "ingest-1")
@@ -34,23 +33,13 @@ SEND = """for ((line = 1; ; line++)); do
 done >> /srv/accepted"""
 
 
-class Site:
+class Site(Machines):
     """Blank hosts, and a desk that has the examples, the package, and SSH to the others."""
 
-    def __init__(self, resources: contextlib.ExitStack, *boot_options: str) -> None:
-        self.machines: dict[str, Machine] = {}
-        self._resources = resources
-        self._boot_options = boot_options
-        self._network = resources.enter_context(Network())
+    def __init__(self, resources: contextlib.ExitStack, deb: Path, *boot_options: str) -> None:
+        super().__init__(resources, *boot_options)
         output_of(CHECKOUT / "examples/pipeline/fetch")
-        work = Path(resources.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-")))
-        for host in [self._network.host(name) for name in HOSTS]:
-            root = resources.enter_context(copy_of(blank_root()))
-            copy_libraries(BINARY, root)
-            (root / "etc/hostname").write_text(f"{host.name}\n")
-            shutil.copy(f"/proc/{host.first_process}/root/etc/hosts", root / "etc/hosts")
-            self._boot(host.name, root)
-        self.desk = self.machines["desk"]
+        self.desk, *_ = self.add_with_names(HOSTS, blank_root())
         key = self.desk.run("""cd; mkdir -p .ssh site
             ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
             echo 'StrictHostKeyChecking accept-new' > .ssh/config; cat .ssh/id_ed25519.pub""")
@@ -59,15 +48,7 @@ class Site:
         home = self.desk.root / "root"
         for name in ("ansible", "chef", "pipeline"):
             shutil.copytree(CHECKOUT / "examples" / name, home / "grapevine/examples" / name)
-        shutil.copy(package_of_the_program(work), home / "site")
-
-    def _boot(self, name: str, root: Path) -> None:
-        network = Path(f"/proc/{self._network.host(name).first_process}/ns/net")
-        self.machines[name] = self._resources.enter_context(
-            booted(root, network, *self._boot_options))
-
-    def boot_again(self, name: str) -> None:
-        self._boot(name, self.machines[name].root)
+        shutil.copy(deb, home / "site")
 
     def type(self, script: str) -> str:
         done = self.desk.attempt(
@@ -148,35 +129,29 @@ def follow(site: Site, section: str, changes: str) -> None:
     site.type(second_apple)
     site.check_counts("the first broker is killed", "1/1/1/1")
     for name in ("kafka-2", "zookeeper-1"):
-        site.machines[name].power_off()
-        site.boot_again(name)
+        site.reboot(name)
         site.check_counts(f"{name} is rebooted", "1/1/1/1")
-    site.boot_again("kafka-1")
+    site.boot("kafka-1")
     site.type(*blocks("Or by hand"))
     site.check_counts("the first broker returns, and an ingest is added by hand", "1/2/1/2")
 
 
-def test_with_ansible() -> None:
+def test_with_ansible(deb: Path) -> None:
     with contextlib.ExitStack() as resources:
-        follow(Site(resources), "Or with Ansible", r"changed=(\d+)")
+        follow(Site(resources, deb), "Or with Ansible", r"changed=(\d+)")
 
 
-def test_with_chef() -> None:
+def test_with_chef(deb: Path) -> None:
     found = shutil.which("chef-solo") or shutil.which("cinc-solo")
     if not found:
-        skip("Chef", "neither chef-solo nor cinc-solo is on the PATH")
-        return
+        pytest.skip("neither chef-solo nor cinc-solo is on the PATH")
     solo = Path(found).resolve()
     if not solo.is_relative_to("/opt"):
         raise Failed(f"the hosts cannot use {solo}: install the package of Chef or Cinc, which "
                      "has all its files in one folder of /opt")
     with contextlib.ExitStack() as resources:
-        site = Site(resources, f"--bind-ro=/opt/{solo.parts[2]}")
+        site = Site(resources, deb, f"--bind-ro=/opt/{solo.parts[2]}")
         for machine in site.machines.values():
             machine.run(f"""cd /usr/local/bin; ln -s {solo} chef-solo
                 echo CHEF_LICENSE={os.environ.get('CHEF_LICENSE', '')} >> /etc/environment""")
         follow(site, "Assign the roles with Chef", r"(\d+)/\d+ resources updated")
-
-
-if __name__ == "__main__":
-    main(globals())

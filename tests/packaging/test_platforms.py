@@ -12,17 +12,21 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 import package
 import roots
-from harness.agents import KEY, main
+from harness.agents import KEY
 from harness.claims import check
 from harness.daemons import BINARY, end_with_parent
-from harness.networks import Namespace, Network
-from harness.waiting import Failed, eventually
-from package import CHECKOUT, output_of
+from harness.networks import Network
+from harness.waiting import PATIENCE, Failed, becomes, eventually
+from package import output_of
+from templates import fetched
+
+pytestmark = pytest.mark.timeout(1800)
 
 BUILD = Path(BINARY).parent
-RESOURCES = contextlib.ExitStack()
 ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/",
                "XDG_CONFIG_HOME": "/etc", "XDG_STATE_HOME": "/var/lib",
                "RUNTIME_DIRECTORY": "/run/grapevine"}
@@ -39,16 +43,6 @@ FILES = {
         'name = "job"\n[[checks]]\ntype = "script"\n'
         'command = ["/bin/grep", ".", "/srv/index.html"]\n',
 }
-
-
-def fetched(name: str, *packages: str) -> Path:
-    folder = CHECKOUT / "build/roots" / name
-    if not (folder / "complete").exists():
-        shutil.rmtree(folder, ignore_errors=True)
-        output_of("micromamba", "create", "--quiet", "--yes", "--prefix", folder,
-                  "--override-channels", "--channel", "conda-forge", *packages)
-        (folder / "complete").touch()
-    return folder
 
 
 def glibc(version: str) -> list[Path]:
@@ -73,15 +67,14 @@ def running(*command: str | Path) -> Iterator[subprocess.Popen[bytes]]:
                 os.killpg(process.pid, signal.SIGKILL)
 
 
-class Host:
-    def __init__(self, lan: Network, name: str, libraries: list[Path]) -> None:
-        self.name = name
-        self.root = Path(RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-root-")))
+class Chroot:
+    def __init__(self, resources: contextlib.ExitStack, lan: Network, name: str,
+                 libraries: list[Path]) -> None:
+        self.name, self._resources = name, resources
+        self.root = Path(resources.enter_context(tempfile.TemporaryDirectory(prefix="gv-root-")))
         self.root.chmod(0o755)
-        self.network = Namespace()
-        RESOURCES.callback(self.network.end)
-        self.address = f"192.0.2.{lan.cables + 1}"
-        lan.connect(self.network, f"{self.address}/24")
+        self.network = lan.attach()
+        self.address = self.network.address
         self.mounted = [*self.network.enter, "unshare", "--mount", "sh", "-ec", MOUNT, self.root]
         self.shell = [*self.mounted, "chroot", self.root, "/bin/busybox", "sh", "-ec"]
         for folder in ("bin", "dev", "etc/grapevine/services.d", "lib64", "proc", "srv", "var/lib"):
@@ -98,7 +91,7 @@ class Host:
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*self.shell, script], env=ENVIRONMENT, capture_output=True,
-                              text=True, timeout=60, check=False)
+                              text=True, timeout=PATIENCE, check=False)
 
     def run(self, script: str) -> str:
         done = self.attempt(script)
@@ -120,7 +113,7 @@ class Host:
         """As setup.sh says for a system without systemd."""
         self.run("mkdir -p -m 0755 /run/grapevine && chown grapevine /run/grapevine")
         user = self.run("echo $(id -u grapevine):$(id -g grapevine)").split(":")
-        RESOURCES.enter_context(running(
+        self._resources.enter_context(running(
             *prefix, *self.mounted, "unshare", "--root", self.root, "--setuid", user[0],
             "--setgid", user[1], "grapevine", "agent", "--name", self.name, "--overlay", "prod",
             "--key", KEY, "--bind", f"{self.address}:9471", "--seed", "seed:9471",
@@ -128,15 +121,14 @@ class Host:
         eventually(lambda: self.attempt("grapevine members").returncode == 0,
                    f"{self.name} starts as the user grapevine")
 
-    def finds(self, service: str, hosts: list["Host"]) -> None:
+    def finds(self, service: str, hosts: list["Chroot"]) -> None:
         def addresses() -> set[str]:
             return set(output_of(*self.network.enter, "dig", "@127.0.0.1", "-p", "8600", "+short",
                                  f"{service}.service.grapevine.internal").split())
-        eventually(lambda: addresses() == {host.address for host in hosts},
-                   lambda: (f"{self.name} finds {service} on {len(hosts)} hosts", addresses()))
+        becomes(addresses, {host.address for host in hosts}, f"{self.name} finds {service}")
 
 
-def check_authorities(host: Host) -> None:
+def check_authorities(host: Chroot) -> None:
     """A check of HTTPS passes with a bundle in Red Hat's place."""
     bundle, key = host.root / "etc/pki/tls/certs/ca-bundle.crt", host.root / "key.pem"
     bundle.parent.mkdir(parents=True)
@@ -151,13 +143,12 @@ def check_authorities(host: Host) -> None:
 def test_the_packages_form_a_group_and_serve_checked_services() -> None:
     deb, tarball = package.make(BUILD, package.OUTPUT)
     rpm, static, _ = package.make_for_other_distributions(BUILD, package.OUTPUT)
-    with RESOURCES:
-        lan = Network()
-        RESOURCES.callback(lan.end)
+    with Network() as lan, contextlib.ExitStack() as resources:
         libraries = glibc("2.34") + dependencies()
-        hosts = [Host(lan, f"{kind}-glibc-2-34", libraries) for kind in ("deb", "rpm", "tarball")]
-        old = Host(lan, "static-glibc-2-28", glibc("2.28"))
-        bare = Host(lan, "static-no-libc", [])
+        hosts = [Chroot(resources, lan, f"{kind}-glibc-2-34", libraries)
+                 for kind in ("deb", "rpm", "tarball")]
+        old = Chroot(resources, lan, "static-glibc-2-28", glibc("2.28"))
+        bare = Chroot(resources, lan, "static-no-libc", [])
         hosts += [old, bare]
         for host, version in ((hosts[0], "2.34"), (old, "2.28")):
             check(f"version {version}" in host.run("/lib64/libc.so.6"), f"this is glibc {version}")
@@ -169,7 +160,7 @@ def test_the_packages_form_a_group_and_serve_checked_services() -> None:
         for host, file in zip(hosts, (deb, rpm, tarball, static, static)):
             host.install(file)
             host.start(*(old_kernel if host is old else ()))
-            servers[host] = RESOURCES.enter_context(running(
+            servers[host] = resources.enter_context(running(
                 *host.shell, "exec grapevine service run web --port 8080 --http / -- "
                 "httpd -f -p 8080 -h /srv"))
         for host in hosts:
@@ -185,7 +176,3 @@ def test_the_packages_form_a_group_and_serve_checked_services() -> None:
         for host in hosts:
             host.run("rm /srv/index.html")  # grep then ends with 2, which is critical.
         bare.finds("job", [])
-
-
-if __name__ == "__main__":
-    main(globals())

@@ -4,21 +4,22 @@ The tests share one booted host. They are part of `./dev test deploys`.
 """
 
 import contextlib
-import functools
 import re
 import shutil
-import tempfile
 from pathlib import Path
+
+import pytest
 
 import image
 import package
 import roots
-from harness.agents import KEY, main
+from harness.agents import KEY
 from harness.claims import check
 from harness.daemons import BINARY
 from machines import Machine, booted, copy_libraries, copy_of
 from package import output_of
-from test_deploys import package_of_the_program
+
+pytestmark = pytest.mark.timeout(1200)
 
 INSTALLABLE = ("bash-completion", "zsh", "fish", "man-db", "unbound", "dnsmasq", "systemd-resolved",
                "docker.io", "docker-compose", "busybox-static", "iproute2", "bind9-dnsutils")
@@ -37,7 +38,6 @@ zpty -r shell said '*ran\[*\]*'
 said=${said##*ran\[}
 echo ${said%%\]*}
 """
-RESOURCES = contextlib.ExitStack()
 
 
 def image_of(deb: Path) -> Path:
@@ -50,16 +50,14 @@ def image_of(deb: Path) -> Path:
     return image.make(tree.with_suffix(".deb"))
 
 
-class Host:
+class InstalledMachine:
     """It has the package, an overlay and the service `web`."""
 
-    def __init__(self) -> None:
-        work = Path(RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-")))
-        self.deb = package_of_the_program(work)
+    def __init__(self, resources: contextlib.ExitStack, deb: Path) -> None:
         template = roots.bootable(roots.own_suite(), installable=INSTALLABLE)
-        self._root = RESOURCES.enter_context(copy_of(template, self.deb))
+        self._root = resources.enter_context(copy_of(template, deb))
         copy_libraries(BINARY, self._root)
-        self._boot = RESOURCES.enter_context(contextlib.ExitStack())
+        self._boot = resources.enter_context(contextlib.ExitStack())
         self.reboot()
         self.machine.run(f"""{INSTALL} /srv/*.deb bind9-dnsutils iproute2
             printf '[dns]\nbind = "127.0.0.1:8600"\n' >> /etc/grapevine/grapevine.toml
@@ -72,22 +70,21 @@ class Host:
         self.machine: Machine = self._boot.enter_context(booted(self._root, None, FOR_DOCKER))
 
 
-@functools.cache
-def host() -> Host:
-    return Host()
+@pytest.fixture(scope="module")
+def host(resources: contextlib.ExitStack, deb: Path) -> InstalledMachine:
+    return InstalledMachine(resources, deb)
 
 
-@functools.cache
-def host_with_docker() -> Host:
+@pytest.fixture(scope="module")
+def with_docker(host: InstalledMachine) -> None:
     """Docker starts only on request. Its image `box` is BusyBox."""
-    host().machine.run(f"""{INSTALL} docker.io python3 docker-compose busybox-static
+    host.machine.run(f"""{INSTALL} docker.io python3 docker-compose busybox-static
         systemctl start docker; systemctl disable docker
         tar -cC / bin/busybox | docker import - box""")
-    return host()
 
 
-def test_shells_complete_commands_and_flags() -> None:
-    machine = host().machine
+def test_shells_complete_commands_and_flags(host: InstalledMachine) -> None:
+    machine = host.machine
     machine.run(f"{INSTALL} bash-completion zsh fish")
     (machine.root / "srv/type.zsh").write_text(TYPIST)
     shells = {"bash": "zsh /srv/type.zsh 'bash --norc' '. /etc/bash_completion' '{}'",
@@ -101,8 +98,8 @@ def test_shells_complete_commands_and_flags() -> None:
                       f"fish -c \"complete -C 'grapevine {typed}'\" | cut -f1", word)
 
 
-def test_man_shows_each_page_without_a_warning() -> None:
-    machine = host().machine
+def test_man_shows_each_page_without_a_warning(host: InstalledMachine) -> None:
+    machine = host.machine
     machine.run(f"{INSTALL} man-db; mandb --quiet")
     warnings = machine.run("""for page in /usr/share/man/man1/grapevine*; do
         LC_ALL=C.UTF-8 MANWIDTH=100 man --warnings -l $page > /dev/null; done""")
@@ -113,11 +110,11 @@ def test_man_shows_each_page_without_a_warning() -> None:
                   "grapevine-render")
 
 
-def check_lines_for_docker(resolver: str) -> None:
+def check_lines_for_docker(host: InstalledMachine, resolver: str) -> None:
     """The resolver starts before Docker has made its bridge, as at a boot."""
-    host_with_docker().machine.run(f"{INSTALL} {resolver} dbus dns-root-data")
-    host().reboot()  # systemd-resolved needs a D-Bus that has started with its files.
-    machine = host().machine
+    host.machine.run(f"{INSTALL} {resolver} dbus dns-root-data")
+    host.reboot()  # systemd-resolved needs a D-Bus that has started with its files.
+    machine = host.machine
     own = machine.run(f"grapevine dns setup {resolver}")
     docker = machine.run("grapevine dns setup docker")
     added, = re.findall(rf"^#   {resolver} +(.*\n(?:#     .*\n)*)", docker, re.M)
@@ -130,8 +127,8 @@ def check_lines_for_docker(resolver: str) -> None:
         machine.run(f"mkdir -p $(dirname {file}); echo [Resolve] > {file}")
     machine.run(f"echo '{added.replace('#', '')}' >> {file}")
     (machine.root / "etc/docker/daemon.json").write_text(docker.splitlines()[-1])
-    host().reboot()
-    machine = host().machine
+    host.reboot()
+    machine = host.machine
     machine.refuses("there is no bridge yet", "ip link show docker0", "does not exist")
     local = "127.0.0.53" if resolver == "systemd-resolved" else "127.0.0.1"
     machine.shows(f"{resolver} answers the host", f"dig @{local} +short {WEB}", ADDRESS)
@@ -144,20 +141,23 @@ def check_lines_for_docker(resolver: str) -> None:
         systemctl disable --now grapevine-dns || true""")
 
 
-def test_containers_resolve_through_unbound() -> None:
-    check_lines_for_docker("unbound")
+@pytest.mark.usefixtures("with_docker")
+def test_containers_resolve_through_unbound(host: InstalledMachine) -> None:
+    check_lines_for_docker(host, "unbound")
 
 
-def test_containers_resolve_through_dnsmasq() -> None:
-    check_lines_for_docker("dnsmasq")
+@pytest.mark.usefixtures("with_docker")
+def test_containers_resolve_through_dnsmasq(host: InstalledMachine) -> None:
+    check_lines_for_docker(host, "dnsmasq")
 
 
-def test_containers_resolve_through_systemd_resolved() -> None:
-    check_lines_for_docker("systemd-resolved")
+@pytest.mark.usefixtures("with_docker")
+def test_containers_resolve_through_systemd_resolved(host: InstalledMachine) -> None:
+    check_lines_for_docker(host, "systemd-resolved")
 
 
-def test_dns_enable_sets_up_unbound() -> None:
-    machine = host().machine
+def test_dns_enable_sets_up_unbound(host: InstalledMachine) -> None:
+    machine = host.machine
     # The host has no network, so unbound itself must know the ordinary name.
     machine.run(f"""{INSTALL} unbound dns-root-data
         rm -f /etc/resolv.conf /etc/unbound/unbound.conf.d/grapevine*
@@ -168,8 +168,9 @@ def test_dns_enable_sets_up_unbound() -> None:
     machine.run("grapevine dns disable; systemctl disable --now unbound")
 
 
-def test_the_unit_for_containers_lists_those_of_docker() -> None:
-    machine = host_with_docker().machine
+@pytest.mark.usefixtures("with_docker")
+def test_the_unit_for_containers_lists_those_of_docker(host: InstalledMachine) -> None:
+    machine = host.machine
     machine.run("""systemctl start docker; systemctl enable --now grapevine-containers
         docker run -d --name shop -p 8080:80 --label grapevine.name=shop --label grapevine.check=/ \
             box /bin/busybox sh -c 'echo > /index.html; exec /bin/busybox httpd -f'""")
@@ -180,16 +181,12 @@ def test_the_unit_for_containers_lists_those_of_docker() -> None:
     machine.run("systemctl disable --now grapevine-containers")
 
 
-def test_compose_starts_three_members_from_the_image() -> None:
-    machine = host_with_docker().machine
-    shutil.copy(image_of(host().deb), machine.root / "srv/image.tar")
+@pytest.mark.usefixtures("with_docker")
+def test_compose_starts_three_members_from_the_image(host: InstalledMachine, deb: Path) -> None:
+    machine = host.machine
+    shutil.copy(image_of(deb), machine.root / "srv/image.tar")
     shutil.copy(package.HERE / "container/compose.yaml", machine.root / "srv")
     compose = f"cd /srv; OVERLAY_KEY={KEY} docker-compose"
     machine.run(f"systemctl start docker; docker load -i /srv/image.tar; {compose} up -d")
     machine.shows("they meet", f"{compose} exec -T gamma grapevine members | grep -c alive", "3")
     machine.run(f"{compose} down --volumes")
-
-
-if __name__ == "__main__":
-    with RESOURCES:
-        main(globals())

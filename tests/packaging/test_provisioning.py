@@ -5,38 +5,30 @@ cookbook that need none.
 """
 
 import contextlib
-import functools
 import json
 import re
 import shlex
 import shutil
-import tempfile
 from pathlib import Path
 
-import roots
-from harness.agents import main
+import pytest
+
+from harness.agents import KEY, OTHER_KEY
 from harness.claims import check, tell
-from harness.daemons import BINARY
-from harness.hosts import Network
-from machines import Machine, booted, copy_libraries, copy_of
+from machines import Machine, Machines
 from package import CHECKOUT, output_of
-from test_deploys import package_of_the_program
+from templates import blank_root
+
+pytestmark = pytest.mark.timeout(1800)
 
 CONFIG = "/etc/grapevine/grapevine.toml"
 PID = "systemctl show --value -p MainPID grapevine"
 COOKBOOK = CHECKOUT / "examples/chef/grapevine"
-KEY, OTHER_KEY = (output_of(BINARY, "keys", "generate") for _ in range(2))
 SEEDS: dict[str, object] = {"seeds": ["alpha.example", "beta.example"]}
 PASSWORD = "password-of-a-check"
 # Parts of the keys, so that a key that is cut short is found too.
 SECRETS = [KEY[2:22], OTHER_KEY[2:22], PASSWORD]
-RESOURCES = contextlib.ExitStack()
-
-
-def blank_root() -> Path:
-    """Also for test_pipeline_hosts.py, so that Debian is bootstrapped once for both."""
-    return roots.bootable(roots.own_suite(), "ansible-core", "python3-apt", "openssh-server",
-                          "default-jre-headless", "ruby", "curl")
+Pair = tuple[Machine, Machine]
 
 
 def play(machine: Machine, *flags: str, **variables: object) -> tuple[int | None, str]:
@@ -65,54 +57,42 @@ def check_fails(claim: str, reason: str, machine: Machine, **variables: object) 
     check(changes is None and reason in said.rpartition("\nTASK [")[2], claim, said[-4000:])
 
 
-@functools.cache
-def site() -> tuple[Machine, Machine]:
+@pytest.fixture(scope="module")
+def site(resources: contextlib.ExitStack, deb: Path) -> Pair:
     """The hosts of the example's inventory, after their first run."""
-    work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
-    deb = package_of_the_program(Path(work))
-    template = blank_root()
-    network = RESOURCES.enter_context(Network())
-    hosts = [network.host(name) for name in ("alpha", "beta")]
-    machines = []
-    for host in hosts:
-        root = RESOURCES.enter_context(copy_of(template))
-        copy_libraries(BINARY, root)
-        (root / "etc/hostname").write_text(f"{host.name}\n")
-        shutil.copy(f"/proc/{host.first_process}/root/etc/hosts", root / "etc/hosts")
-        example = root / "srv/ansible"
+    alpha, beta = Machines(resources).add_with_names(("alpha", "beta"), blank_root())
+    for machine in (alpha, beta):
+        example = machine.root / "srv/ansible"
         shutil.copytree(CHECKOUT / "examples/ansible", example)
         shutil.copy(deb, example / "grapevine.deb")
         (example / "key").write_text(f"{KEY}\n")
-        machine = RESOURCES.enter_context(booted(root, Path(f"/proc/{host.first_process}/ns/net")))
         machine.run("""cd /srv/ansible; echo test > password
             LC_ALL=C.UTF-8 ansible-vault encrypt_string --vault-password-file password \
                 --stdin-name grapevine_key < key > secrets.yml
             systemd-run python3 -m http.server --directory /mnt 8080""")
-        machines.append(machine)
-    alpha, beta = machines
     tell(alpha.run("dpkg-query --show ansible-core"))
     check_changes("the first host is installed", alpha, members_min=1)
     check_changes("the second host is installed", beta)
     return alpha, beta
 
 
-def test_the_role_installs_joins_and_registers() -> None:
-    alpha, beta = site()
+def test_the_role_installs_joins_and_registers(site: Pair) -> None:
+    alpha, beta = site
     alpha.shows("both are members", "grapevine members --status alive | grep -c ' alive '", "2")
     alpha.run("grapevine service wait web --timeout 60s")
     beta.shows("the key is private", f"stat -c '%U %a' {CONFIG}", "grapevine 600")
 
 
-def test_a_second_run_changes_nothing() -> None:
-    _, beta = site()
+def test_a_second_run_changes_nothing(site: Pair) -> None:
+    _, beta = site
     pid = beta.run(PID)
     for flags in ("", "--check"):
         changes, said = play(beta, *flags.split())
         check(changes == 0 and beta.run(PID) == pid, f"no change {flags}", said[-4000:])
 
 
-def test_services_change_without_a_restart() -> None:
-    alpha, beta = site()
+def test_services_change_without_a_restart(site: Pair) -> None:
+    alpha, beta = site
     pid = beta.run(PID)
     for claim in ("a bad service file fails the run", "and the next run"):
         check_fails(claim, "prot", beta, services={"shop": "name = 'shop'\nprot = 1\n"})
@@ -126,8 +106,8 @@ def test_services_change_without_a_restart() -> None:
     check(beta.run(PID) == pid, "the daemon was not restarted")
 
 
-def test_templates_and_handlers_are_installed_changed_and_removed() -> None:
-    alpha, beta = site()
+def test_templates_and_handlers_are_installed_changed_and_removed(site: Pair) -> None:
+    alpha, beta = site
     source = beta.root / "srv/ansible/peers.toml"
     template = ("[template.peers]\ntarget = '/etc/opt/peers'\nformat = 'words'\n"
                 "read.peers = { members = true, hosts = ['rack=7'] }\n"
@@ -155,8 +135,8 @@ def test_templates_and_handlers_are_installed_changed_and_removed() -> None:
     check(beta.run(f"{PID}-render") == pid, "the renderer was not restarted")
 
 
-def test_a_missing_folder_is_named_before_anything_changes() -> None:
-    _, beta = site()
+def test_a_missing_folder_is_named_before_anything_changes(site: Pair) -> None:
+    _, beta = site
     shutil.copy(COOKBOOK / "libraries/command.rb", beta.root / "srv")
     ruby = "ruby -C / -r /srv/command.rb -e 'p GrapevineCommand.folder_error(ARGV)' /etc/opt"
     beta.shows("the cookbook accepts a folder", ruby, "nil")
@@ -169,8 +149,8 @@ def test_a_missing_folder_is_named_before_anything_changes() -> None:
         check(reason in beta.run(f"{ruby} {bad}"), "so does the cookbook")
 
 
-def test_the_pipeline_refuses_settings_without_the_group_of_the_socket() -> None:
-    _, beta = site()
+def test_the_pipeline_refuses_settings_without_the_group_of_the_socket(site: Pair) -> None:
+    _, beta = site
     shutil.copy(COOKBOOK.with_name("pipeline") / "libraries/settings.rb", beta.root / "srv")
     for settings, is_refused in (("[dns]\nbind = '127.0.0.1:8600'\n", True),
                                  ("[http]\n# socket_group = 'grapevine'\n", True),
@@ -188,8 +168,8 @@ def test_the_pipeline_refuses_settings_without_the_group_of_the_socket() -> None
               "so does the cookbook", done.stdout)
 
 
-def test_a_bad_key_fails_the_run() -> None:
-    _, beta = site()
+def test_a_bad_key_fails_the_run(site: Pair) -> None:
+    _, beta = site
     state = f"{PID}; sha256sum {CONFIG}"
     before = beta.run(state)
     check_fails("a missing key is named", "grapevine_key", beta, key="")
@@ -200,8 +180,8 @@ def test_a_bad_key_fails_the_run() -> None:
     check_changes("with the right key it joins again", beta)
 
 
-def test_admission_is_switched_on_and_no_run_locks_a_host_out() -> None:
-    alpha, beta = site()
+def test_admission_is_switched_on_and_no_run_locks_a_host_out(site: Pair) -> None:
+    alpha, beta = site
     operators = [alpha.run("grapevine operator new --out /srv/ops.key 2>/dev/null").strip()]
     rule = "grapevine {} --operator-key /srv/ops.key"
     for machine in (alpha, beta):
@@ -215,15 +195,15 @@ def test_admission_is_switched_on_and_no_run_locks_a_host_out() -> None:
                   admission=True, invitation=invitation)
 
 
-def leave_the_overlay() -> None:
-    for machine in site():
+def leave_the_overlay(site: Pair) -> None:
+    for machine in site:
         machine.run(f"systemctl stop grapevine && rm /var/lib/grapevine/state.db* && : > {CONFIG}"
                     " && systemctl reset-failed && systemctl start grapevine")
 
 
-def test_the_short_way_needs_only_an_invitation() -> None:
-    alpha, beta = site()
-    leave_the_overlay()
+def test_the_short_way_needs_only_an_invitation(site: Pair) -> None:
+    alpha, beta = site
+    leave_the_overlay(site)
     invitation = alpha.run("grapevine init prod --uses 50 2>/dev/null").split()[2]
     # From its beginning, because it ends with the operator's public key, which the log shows.
     SECRETS.append(invitation.partition("gv2.")[2][:30])
@@ -242,9 +222,9 @@ def test_the_short_way_needs_only_an_invitation() -> None:
     alpha.run("grapevine service wait web --timeout 60s")
 
 
-def test_the_library_of_the_cookbook_gives_reasons_and_no_secrets() -> None:
-    alpha, beta = site()
-    leave_the_overlay()
+def test_the_library_of_the_cookbook_gives_reasons_and_no_secrets(site: Pair) -> None:
+    alpha, beta = site
+    leave_the_overlay(site)
     shutil.copy(COOKBOOK / "libraries/command.rb", beta.root / "srv")
     invitation = alpha.run("grapevine init prod 2>/dev/null").split()[2]
     expired = alpha.run("grapevine invite --expires 1s 2>/dev/null")
@@ -270,7 +250,7 @@ def test_the_library_of_the_cookbook_gives_reasons_and_no_secrets() -> None:
     check_raises("a missing resolver is explained", "enable_dns", "install -y dnsmasq")
 
 
-def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
+def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files(site: Pair) -> None:
     for file in COOKBOOK.parent.rglob("*.rb"):
         output_of("ruby", "-c", file)
     node = json.loads(COOKBOOK.with_name("node.json").read_text())["grapevine"]
@@ -280,7 +260,7 @@ def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
           instance_variable_set("@#{name}", value)
         end
         puts ERB.new(File.read('templates/grapevine.toml.erb')).result(binding)"""
-    alpha, _ = site()
+    alpha, _ = site
     (alpha.root / "srv/chef.toml").write_text(output_of(
         "ruby", "-C", COOKBOOK, "-rerb", "-rjson", "-e", render,
         NODE=json.dumps({**node, **SEEDS, "key": KEY, "admission": True, "labels": {"rack": "r7"},
@@ -292,8 +272,3 @@ def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
     check("required" in shown, "the configuration requires admission", shown)
     check("r7" in shown, "the configuration has the label", shown)
     tell("not run: Chef itself")
-
-
-if __name__ == "__main__":
-    with RESOURCES:
-        main(globals())

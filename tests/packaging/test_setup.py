@@ -6,25 +6,23 @@ host share a second set, because they destroy alpha.
 """
 
 import contextlib
-import functools
 import json
 import re
 import shutil
-import subprocess
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-import roots
-from harness.agents import main
+import pytest
+
 from harness.claims import check, tell
-from harness.daemons import BINARY
-from harness.hosts import Network
 from harness.pages import read_examples
+from harness.processes import Processes
 from harness.waiting import eventually
-from machines import Machine, booted, copy_libraries, copy_of
+from machines import Machine, Machines, copy_libraries
 from package import CHECKOUT, output_of
-from test_deploys import INSTALLABLE, package_of_the_program
+from templates import root_with_servers
+
+pytestmark = pytest.mark.timeout(1800)
 
 NAME_SERVER = "192.0.2.1"
 ORDINARY = "getent ahosts example.com | head -c 11"
@@ -53,7 +51,6 @@ INSTALL = "dpkg --force-unsafe-io --install ~/grapevine_*.deb"
 LOOKUPS = "tests/packaging/lookups.py"
 FIRST_HOST = "docs/guide/first-host.md"
 RELEASE_0_5_0 = "144d9d72"
-RESOURCES = contextlib.ExitStack()
 
 
 def follow_advice(machine: Machine, command: str, reason: str) -> None:
@@ -65,49 +62,28 @@ def follow_advice(machine: Machine, command: str, reason: str) -> None:
     machine.run(advice)
 
 
-class Site:
-    def __init__(self) -> None:
-        self.machines: dict[str, Machine] = {}
+class Site(Machines):
+    def __init__(self, resources: contextlib.ExitStack, deb: Path) -> None:
+        super().__init__(resources)
+        self.deb = deb
         self.join = ""  # The line that `init` has printed.
         self.typed = 0
-        self._network = RESOURCES.enter_context(Network())
-        self.places = {"router": self._network.host("router")}
-        server = RESOURCES.enter_context(subprocess.Popen(
-            ["nsenter", f"--net={self._namespace('router')}", "dnsmasq", "--keep-in-foreground",
-             "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--local=/#/",
-             f"--address=/example.com/{ITS_ADDRESS}"]))
-        RESOURCES.callback(server.terminate)
-        work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
-        self.deb = package_of_the_program(Path(work))
+        resources.enter_context(Processes()).launch(
+            "router", *self.network.attach().enter, "dnsmasq", "--keep-in-foreground",
+            "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--local=/#/",
+            f"--address=/example.com/{ITS_ADDRESS}")
         for name, preparation in PREPARATIONS.items():
-            self.add(name, f"apt-get install -y curl gunicorn bind9-dnsutils\n{preparation}")
+            self.prepare(name, f"apt-get install -y curl gunicorn bind9-dnsutils\n{preparation}")
+        self.follow_readme()
 
-    def add(self, name: str, preparation: str) -> Machine:
-        """A fresh machine at a new address, also if there was one of that name before."""
-        template = roots.bootable(roots.own_suite(),
-                                  installable=(*INSTALLABLE, "jq", "openssh-server"))
-        root = RESOURCES.enter_context(copy_of(template, CHECKOUT / LOOKUPS))
-        shutil.copy(self.deb, root / "root")
-        copy_libraries(BINARY, root)
-        (root / "etc/hostname").write_text(f"{name}\n")
-        (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
-        (root / "etc/dpkg/dpkg.cfg.d/no-sync").write_text("force-unsafe-io\n")
-        self.places[name] = self._network.host(f"{name}{len(self._network.hosts)}")
-        self._boot(name, root)
-        self.machines[name].run(preparation)
-        self.machines[name].shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
-        return self.machines[name]
-
-    def _namespace(self, name: str) -> Path:
-        return Path(f"/proc/{self.places[name].first_process}/ns/net")
-
-    def _boot(self, name: str, root: Path) -> None:
-        self.machines[name] = RESOURCES.enter_context(booted(root, self._namespace(name)))
-
-    def reboot(self, name: str) -> None:
-        machine = self.machines[name]
-        machine.power_off()
-        self._boot(name, machine.root)
+    def prepare(self, name: str, preparation: str) -> Machine:
+        machine = self.add(name, root_with_servers("jq", "openssh-server"))
+        shutil.copy(CHECKOUT / LOOKUPS, machine.root / "srv")
+        shutil.copy(self.deb, machine.root / "root")
+        (machine.root / "etc/dpkg/dpkg.cfg.d/no-sync").write_text("force-unsafe-io\n")
+        machine.run(preparation)
+        machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
+        return machine
 
     def follow_readme(self) -> None:
         examples = read_examples("README.md", (CHECKOUT / "README.md").read_text())
@@ -142,11 +118,9 @@ class Site:
             self.join = self.join or "".join(re.findall(r"(?m)^grapevine join .*", shown))
 
 
-@functools.cache
-def site() -> Site:
-    made = Site()
-    made.follow_readme()
-    return made
+@pytest.fixture(scope="module")
+def site(resources: contextlib.ExitStack, deb: Path) -> Site:
+    return Site(resources, deb)
 
 
 def check_all_works(hosts: Site) -> None:
@@ -157,31 +131,31 @@ def check_all_works(hosts: Site) -> None:
         machine.shows(f"{name} reaches the service by name", FETCH, "hello")
 
 
-def test_the_short_way_takes_at_most_ten_commands() -> None:
-    check(site().typed <= 10, f"it takes {site().typed} commands")
-    check_all_works(site())
+def test_the_short_way_takes_at_most_ten_commands(site: Site) -> None:
+    check(site.typed <= 10, f"it takes {site.typed} commands")
+    check_all_works(site)
 
 
-def test_both_commands_can_be_repeated() -> None:
+def test_both_commands_can_be_repeated(site: Site) -> None:
     for name, unit, command in (("alpha", "grapevine-dns", "grapevine init prod --dns"),
-                                ("beta", "unbound", site().join),
-                                ("gamma", "dnsmasq", site().join)):
-        machine = site().machines[name]
+                                ("beta", "unbound", site.join),
+                                ("gamma", "dnsmasq", site.join)):
+        machine = site.machines[name]
         look = f"{STATE}; systemctl show -p InvocationID {unit} grapevine"
         before = machine.run(look)
         machine.run(command)
         check(machine.run(look) == before, f"nothing has changed or restarted on {name}")
-    check_all_works(site())
+    check_all_works(site)
 
 
-def test_it_all_works_after_a_reboot() -> None:
+def test_it_all_works_after_a_reboot(site: Site) -> None:
     for name in PREPARATIONS:
-        site().reboot(name)
-    check_all_works(site())
+        site.reboot(name)
+    check_all_works(site)
 
 
-def test_dns_can_be_undone() -> None:
-    for name, machine in site().machines.items():
+def test_dns_can_be_undone(site: Site) -> None:
+    for name, machine in site.machines.items():
         machine.run("grapevine dns disable && grapevine dns disable")
         left = machine.run(f"{STATE}; ls /sys/class/net")
         check(not re.search(f"{OUR_FILES}|dns_address", left),
@@ -189,11 +163,11 @@ def test_dns_can_be_undone() -> None:
         check(machine.attempt(FETCH).returncode != 0, f"{name} finds no service")
         machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
         machine.run("grapevine dns enable")
-    check_all_works(site())
+    check_all_works(site)
 
 
-def test_a_setup_that_does_not_work_is_undone() -> None:
-    gamma = site().machines["gamma"]
+def test_a_setup_that_does_not_work_is_undone(site: Site) -> None:
+    gamma = site.machines["gamma"]
     gamma.run("grapevine dns disable")
     # The first does not read our file. The second loses its servers at its next start.
     for fault, repair, name in (
@@ -207,7 +181,7 @@ def test_a_setup_that_does_not_work_is_undone() -> None:
         check(gamma.run(STATE) == before, "all is as it was")
         gamma.run(f"{repair}; systemctl reset-failed; systemctl restart dnsmasq")
     gamma.run("grapevine dns enable")
-    check_all_works(site())
+    check_all_works(site)
 
 
 def check_both_ways(machine: Machine) -> None:
@@ -216,8 +190,8 @@ def check_both_ways(machine: Machine) -> None:
         machine.shows("so does the C library", f"getent hosts {name}", f"{address} {name}")
 
 
-def test_the_advice_for_a_bypassed_resolver_works() -> None:
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+def test_the_advice_for_a_bypassed_resolver_works(site: Site) -> None:
+    alpha, gamma = site.machines["alpha"], site.machines["gamma"]
     bypass = f"rm /etc/resolv.conf; echo nameserver {NAME_SERVER} > /etc/resolv.conf"
     restart = "systemctl reset-failed; systemctl restart systemd-resolved"
     alpha.run("apt-get install -y libnss-resolve; cp /etc/systemd/resolved.conf /srv")
@@ -237,8 +211,8 @@ def test_the_advice_for_a_bypassed_resolver_works() -> None:
 
 
 @contextlib.contextmanager
-def no_lookup_fails(name: str) -> Iterator[None]:
-    machine = site().machines[name]
+def no_lookup_fails(site: Site, name: str) -> Iterator[None]:
+    machine = site.machines[name]
     machine.shows(f"{name} reaches the service by name", FETCH, "hello")
     machine.run(f""": > /run/lookups; systemctl reset-failed
         systemd-run -u lookups -p StandardOutput=append:/run/lookups python3 /srv/lookups.py {WEB}
@@ -251,10 +225,10 @@ def no_lookup_fails(name: str) -> Iterator[None]:
           machine.run("journalctl -n 200"))
 
 
-def test_restarts_crashes_and_a_reinstallation_fail_no_lookup() -> None:
+def test_restarts_crashes_and_a_reinstallation_fail_no_lookup(site: Site) -> None:
     crash = "systemctl kill -s KILL --kill-whom=main grapevine"
-    for name, machine in site().machines.items():
-        with no_lookup_fails(name):
+    for name, machine in site.machines.items():
+        with no_lookup_fails(site, name):
             for event in ["systemctl restart grapevine"] * 10 + [crash] * 3 + [INSTALL]:
                 machine.run(f"""run() {{ systemctl show -p InvocationID grapevine; }}
                     before=$(run); {event}
@@ -271,8 +245,8 @@ def check_port_is_closed(machine: Machine, when: str) -> None:
                       "connection refused")
 
 
-def test_systemd_holds_only_sockets_that_will_answer() -> None:
-    alpha = site().machines["alpha"]
+def test_systemd_holds_only_sockets_that_will_answer(site: Site) -> None:
+    alpha = site.machines["alpha"]
     held = "systemctl show --value -p NFileDescriptorStore grapevine"
     config = "/etc/grapevine/grapevine.toml"
     alpha.run(f"""systemctl reset-failed; systemctl kill -s STOP grapevine
@@ -294,13 +268,13 @@ def test_systemd_holds_only_sockets_that_will_answer() -> None:
         grapevine dns disable""")
     check_port_is_closed(alpha, "after dns disable")
     alpha.run("grapevine dns enable")
-    check_all_works(site())
+    check_all_works(site)
 
 
-def package_of_0_5_0() -> Path:
+def package_of_0_5_0(site: Site) -> Path:
     """With the program, the unit and the scripts of that release."""
-    tree, deb = site().deb.with_name("old"), site().deb.with_name("old.deb")
-    output_of("dpkg-deb", "--raw-extract", site().deb, tree)
+    tree, deb = site.deb.with_name("old"), site.deb.with_name("old.deb")
+    output_of("dpkg-deb", "--raw-extract", site.deb, tree)
     program = output_of(CHECKOUT / "tests/compatibility/build_release.sh", RELEASE_0_5_0)
     output_of("objcopy", "--strip-all", program, tree / "usr/bin/grapevine")
     sources = {tree / f"DEBIAN/{name}": f"debian/{name}.sh"
@@ -310,22 +284,23 @@ def package_of_0_5_0() -> Path:
         target.write_text(
             output_of("git", "-C", CHECKOUT, "show", f"{RELEASE_0_5_0}:packaging/{source}") + "\n")
     output_of("dpkg-deb", "-Znone", "--build", tree, deb)
-    for machine in site().machines.values():
+    for machine in site.machines.values():
         copy_libraries(program, machine.root)
     return deb
 
 
-def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date() -> None:
-    old = package_of_0_5_0()
-    alpha, beta = site().machines["alpha"], site().machines["beta"]
-    for machine in site().machines.values():
+@pytest.mark.timeout(5400)  # Its first run compiles that release.
+def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date(site: Site) -> None:
+    old = package_of_0_5_0(site)
+    alpha, beta = site.machines["alpha"], site.machines["beta"]
+    for machine in site.machines.values():
         shutil.copy(old, machine.root / "srv")
         machine.run("systemctl reset-failed; dpkg --force-unsafe-io --install /srv/old.deb")
-    check_all_works(site())
+    check_all_works(site)
     # As with DHCP, for which 0.5.0 writes a drop-in.
     alpha.run(f"""sed -i /^DNS=/d /etc/systemd/resolved.conf; systemctl restart systemd-resolved
         resolvectl dns lan {NAME_SERVER}""")
-    for machine in site().machines.values():
+    for machine in site.machines.values():
         machine.run(f"""systemctl disable grapevine-names
             rm /etc/systemd/system/grapevine-names.service
             grapevine dns disable; grapevine dns enable; {INSTALL}; {ASK_DAEMON} +tries=10""")
@@ -333,7 +308,7 @@ def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date() -> None:
         sed -i /^Cache/d {DROP_IN}""")
     of_unbound = "/etc/unbound/unbound.conf.d/grapevine.conf"
     beta.run(f"echo 'server: ip-freebind: yes' >> {of_unbound}")
-    for name, machine in site().machines.items():
+    for name, machine in site.machines.items():
         for is_changed in (True, False):
             answer = json.loads(machine.run("grapevine dns enable --json"))
             check(answer["is_changed"] == is_changed, f"is_changed is {is_changed} on {name}")
@@ -343,35 +318,34 @@ def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date() -> None:
     answer = alpha.run("dig +tries=1 missing.example.org; systemctl kill -s CONT grapevine")
     check("NXDOMAIN" in answer, "an ordinary lookup does not wait for a daemon that hangs", answer)
     alpha.run(f"echo DNS={NAME_SERVER} >> /etc/systemd/resolved.conf")
-    check_all_works(site())
+    check_all_works(site)
 
 
-def test_nginx_with_the_name_of_a_service_runs_after_each_boot() -> None:
-    hosts = site()
-    hosts.machines["alpha"].run("grapevine service register far --port 8080")
+def test_nginx_with_the_name_of_a_service_runs_after_each_boot(site: Site) -> None:
+    site.machines["alpha"].run("grapevine service register far --port 8080")
     for name in PREPARATIONS:
         service = "far" if name == "beta" else "web"  # It stays up while this host boots.
         upstream = f"http://{service}.service.grapevine.internal:8080"
-        hosts.machines[name].run(f"""apt-get install -y nginx; grapevine service wait {service}
+        site.machines[name].run(f"""apt-get install -y nginx; grapevine service wait {service}
             echo 'server {{ listen 8000; location / {{ proxy_pass {upstream}; }} }}' \\
                 > /etc/nginx/conf.d/names.conf""")
         for boot in range(1, 4):
-            hosts.reboot(name)
-            hosts.machines[name].shows(f"nginx runs after boot {boot} of {name}",
-                                       "systemctl is-active nginx", "active")
-            hosts.machines[name].shows(
+            site.reboot(name)
+            site.machines[name].shows(f"nginx runs after boot {boot} of {name}",
+                                      "systemctl is-active nginx", "active")
+            site.machines[name].shows(
                 "the wait has ended because names resolve",
                 "systemctl show -p ExecStart grapevine-names | grep -o 'code=.*status=[0-9]*'",
                 "code=exited ; status=0")
-    hosts.machines["gamma"].shows(
+    site.machines["gamma"].shows(
         "the wait also succeeds without names", """systemctl stop grapevine
         systemctl restart grapevine-names; systemctl is-active grapevine-names
         systemctl start grapevine""", "active")
 
 
-def test_a_purge_undoes_the_setup() -> None:
+def test_a_purge_undoes_the_setup(site: Site) -> None:
     """It must be the last test of these hosts."""
-    for name, machine in site().machines.items():
+    for name, machine in site.machines.items():
         machine.run("dpkg --remove grapevine; dpkg --purge grapevine")
         left = machine.run("find /etc -iname '*grapevine*'; ls /sys/class/net")
         check(not re.search(OUR_FILES, left), f"nothing is left on {name}", left)
@@ -382,12 +356,11 @@ def test_a_purge_undoes_the_setup() -> None:
 class Operator:
     """Follows the page about the first host, from a laptop. Only alpha posts alerts, to gamma."""
 
-    def __init__(self) -> None:
-        self.site = Site()
-        self.site.follow_readme()
+    def __init__(self, site: Site) -> None:
+        self.site = site
         self.machines = self.site.machines
         self._exports = ""
-        self.laptop = self.site.add("laptop", f"""{PREPARATIONS['gamma']}
+        self.laptop = self.site.prepare("laptop", f"""{PREPARATIONS['gamma']}
             apt-get install -y openssh-client; dpkg --extract ~/grapevine_*.deb /opt
             ln -s /opt/usr/bin/grapevine /usr/local/bin
             mkdir -p ~/.ssh; ssh-keygen -t ed25519 -N '' -f ~/.ssh/id_ed25519""")
@@ -443,7 +416,7 @@ END
     def _rebuild_alpha(self) -> None:
         if "alpha" in self.machines:
             self.lose_alpha()
-        self.site.add("alpha", PREPARATIONS["alpha"])
+        self.site.prepare("alpha", PREPARATIONS["alpha"])
         self._allow_ssh("alpha")
 
     def finish(self) -> None:
@@ -460,39 +433,34 @@ END
                        lambda: (f"alpha posts '{post}'", posts.read_text()), seconds=300)
 
 
-@functools.cache
-def operator() -> Operator:
-    return Operator()
+@pytest.fixture(scope="module")
+def operator(resources: contextlib.ExitStack, deb: Path) -> Operator:
+    return Operator(Site(resources, deb))
 
 
-def test_the_first_host_is_replaced() -> None:
-    operator().follow("Back it up")
-    operator().follow("Replace it while it runs")
-    operator().finish()
-    operator().machines["alpha"].run("grep 8090 /etc/grapevine/render.d/webhook.curlrc")
+def test_the_first_host_is_replaced(operator: Operator) -> None:
+    operator.follow("Back it up")
+    operator.follow("Replace it while it runs")
+    operator.finish()
+    operator.machines["alpha"].run("grep 8090 /etc/grapevine/render.d/webhook.curlrc")
 
 
-def test_a_restored_first_host_has_its_identity_its_names_and_its_pager() -> None:
+def test_a_restored_first_host_has_its_identity_its_names_and_its_pager(operator: Operator) -> None:
     own_id = "grapevine overlay show prod --json | jq -er .id"
-    before = operator().machines["alpha"].run(own_id)
-    operator().follow("Back it up")
-    operator().lose_alpha()
-    operator().follow("Restore it from a backup")
-    operator().finish()
-    operator().site.reboot("alpha")
-    check_all_works(operator().site)
-    operator().machines["alpha"].shows("it is the same member", own_id, before)
-    operator().check_alpha_pages()
+    before = operator.machines["alpha"].run(own_id)
+    operator.follow("Back it up")
+    operator.lose_alpha()
+    operator.follow("Restore it from a backup")
+    operator.finish()
+    operator.site.reboot("alpha")
+    check_all_works(operator.site)
+    operator.machines["alpha"].shows("it is the same member", own_id, before)
+    operator.check_alpha_pages()
 
 
-def test_the_first_host_is_lost_with_the_only_key() -> None:
-    operator().lose_alpha()
-    operator().laptop.run("rm -rf ~/.config/grapevine ~/alpha.tar.gz")
-    operator().follow("If the operator's key is lost too")
-    operator().follow("Replace it without a backup")
-    operator().finish()
-
-
-if __name__ == "__main__":
-    with RESOURCES:
-        main(globals())
+def test_the_first_host_is_lost_with_the_only_key(operator: Operator) -> None:
+    operator.lose_alpha()
+    operator.laptop.run("rm -rf ~/.config/grapevine ~/alpha.tar.gz")
+    operator.follow("If the operator's key is lost too")
+    operator.follow("Replace it without a backup")
+    operator.finish()

@@ -1,7 +1,7 @@
 """examples/pipeline with the real ZooKeeper, Kafka and Samza: ./dev test pipeline
 
-Each test has hosts of its own (system/hosts.py), without a way to the internet. Run one with
-    GRAPEVINE_BINARY=build/dev/grapevine python3 tests/pipeline/test_pipeline.py -k grows
+Each test has hosts of its own (harness/hosts.py), without a way to the internet. Run one with
+    examples/pipeline/fetch && pytest-3 tests/pipeline -k grows
 """
 
 import contextlib
@@ -10,21 +10,22 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
-import sys
 import threading
 import time
 import unittest
 from collections.abc import Collection
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+import pytest
 
 from harness.daemons import CHECKOUT
 from harness.hosts import CLONE, Network, Terminal
 from harness.reading import Reader
-from harness.waiting import eventually
+from harness.waiting import SLOWNESS, eventually
 
-PATIENCE = 300
+pytestmark = [pytest.mark.root, pytest.mark.timeout(2400)]
+
+WAIT_SECONDS = 300
+PATIENCE = WAIT_SECONDS * SLOWNESS
 MEMORY_MIB_MAX = 1536
 RUN = f"{CLONE}/examples/pipeline/run"
 INGEST = "http://127.0.0.41:8090"
@@ -54,7 +55,7 @@ class Run(unittest.TestCase):
         (folder / "run.txt").write_text(self.first.shown(0))
         for log in self.root.glob("tmp/*/*/log"):
             shutil.copy(log, folder / f"{log.parent.name}.txt")
-        print(f"logs: {folder}\nreplay: python3 {sys.argv[0]} -k {folder.name}")
+        print(f"logs: {folder}")
 
     def traces(self) -> set[pathlib.Path]:
         """Processes and files."""
@@ -67,8 +68,8 @@ class Run(unittest.TestCase):
         return self.second.shown()
 
     def expect(self, pattern: str) -> None:
-        eventually(lambda: re.search(pattern, self.first.shown()), seconds=30)
-        self.assertRegex(self.first.shown(), pattern)
+        eventually(lambda: re.search(pattern, self.first.shown()),
+                   lambda: f"{pattern} in {self.first.shown()}", seconds=30)
 
     def logs(self, role: str) -> str:
         return "".join(log.read_text() for log in self.root.glob(f"tmp/*/{role}-*/log"))
@@ -102,7 +103,7 @@ class Run(unittest.TestCase):
         self.shell(f"{RUN} {how} {' '.join(machines)}")
         for machine in machines:
             eventually(lambda: f"{machine} is off" in self.first.shown(shown), machine,
-                       seconds=PATIENCE)
+                       seconds=WAIT_SECONDS)
 
     def settle(self, size: str, down: Collection[int] = ()) -> str:
         """And then lines must flow, and all must be counted once."""
@@ -203,7 +204,7 @@ class Run(unittest.TestCase):
         shown = self.first.shown_bytes
         start("kafka-1", *zookeepers)
         eventually(lambda: re.search(r"over kafka-1(, because|\n)", self.first.shown(shown)),
-                   seconds=PATIENCE)
+                   seconds=WAIT_SECONDS)
         start("kafka-2", "samza-1", "ingest-1")
         self.settle("3/2/1/1")
 
@@ -216,7 +217,7 @@ class Run(unittest.TestCase):
 
         # A power failure, after which one ZooKeeper has an outdated ensemble.
         self.end("kill", "zookeeper-1")
-        eventually(lambda: self.ensembles()[-1] == {2, 3}, seconds=PATIENCE)
+        eventually(lambda: self.ensembles()[-1] == {2, 3}, seconds=WAIT_SECONDS)
         self.end("kill", *zookeepers[1:], *others)
         start_all()
         print("the ensembles:", *self.ensembles())
@@ -246,7 +247,7 @@ class Run(unittest.TestCase):
         self.signal("STOP", "zookeeper-3", "grapevine", "render")
         self.signal("KILL", "zookeeper-3", "java")
         self.shell(f"{RUN} add zookeeper")
-        eventually(lambda: 4 in self.ensembles()[-1], seconds=PATIENCE)
+        eventually(lambda: 4 in self.ensembles()[-1], seconds=WAIT_SECONDS)
         self.check_ensembles()
         self.signal("CONT", "zookeeper-3", "grapevine", "render")
 
@@ -255,14 +256,14 @@ class Run(unittest.TestCase):
         self.assertEqual(self.ensembles()[-1], {1, 3, 4})
         self.check_ensembles(down=[2])
         self.shell(f"{RUN} start zookeeper-2")
-        eventually(lambda: 2 in self.ensembles()[-1], seconds=PATIENCE)
+        eventually(lambda: 2 in self.ensembles()[-1], seconds=WAIT_SECONDS)
         self.shell(f"grapevine service restore zookeeper {second}")
         self.wait("4/0/0/0")
 
         # The overlay declares the first one dead, although only its daemon is away.
         self.signal("STOP", "zookeeper-1", "grapevine", "agent")
         eventually(lambda: 1 not in self.ensembles()[-1] or
-                   "127.0.0.11 runs without" in self.logs("zookeeper"), seconds=PATIENCE)
+                   "127.0.0.11 runs without" in self.logs("zookeeper"), seconds=WAIT_SECONDS)
         self.check_ensembles()
         self.end("kill", "zookeeper-1")
         self.wait("3/0/0/0", down=[1])
@@ -288,10 +289,3 @@ class Pages(unittest.TestCase):
     def test_the_guide_with_two_hosts(self) -> None:
         # The empty lines keep the line numbers of a failure right.
         self.read("\n" * self.steps.count("\n") + self.rest)
-
-
-if __name__ == "__main__":
-    subprocess.run([CHECKOUT / "examples/pipeline/fetch"], check=True)
-    if os.geteuid() != 0:
-        os.execlp("unshare", "unshare", "--user", "--map-root-user", sys.executable, *sys.argv)
-    unittest.main(verbosity=2)

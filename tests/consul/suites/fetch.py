@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tarfile
 
-from isolation import BUILT
+from harness.discovery import BUILT
 
 FOLDER = BUILT / "suites"
 REQUIREMENTS = pathlib.Path(__file__).with_name("requirements.txt")
