@@ -299,12 +299,24 @@ step_old-programs() {
     fail_if_left_out
 }
 
+# pytest would skip the tests, and the step would pass.
+need_root() {
+    ((EUID != 0)) || return 0
+    say "error: this step makes hosts or containers, which takes root: run it with sudo"
+    exit 1
+}
+
+# test_packaging NAME...: a failure ends a file, because its tests can share their hosts.
+test_packaging() {
+    local name
+    need_root
+    for name in "$@"; do run_pytest -s --exitfirst "tests/packaging/test_$name.py"; done
+}
+
 step_calls() {
+    need_root
     use_program
-    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} JOBS=$JOBS run_logged python3 -B tests/calls/test_calls.py
-    JOBS=$JOBS run_logged python3 -B tests/calls/test_shop.py
-    JOBS=$JOBS run_logged python3 -B tests/calls/test_shop.py --busy
-    JOBS=$JOBS run_logged python3 -B tests/calls/test_default_port.py
+    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} JOBS=$JOBS run_pytest -s tests/calls
 }
 
 # The clients of Consul that take minutes to fetch, build or run, and Consul itself.
@@ -312,16 +324,20 @@ step_consul-clients() {
     use_program
     JOBS=$JOBS run_logged tests/clients/build.sh python go java spring ansible programs
     GRAPEVINE_CLIENTS=all AS_ROOT=1 run_pytest tests/system/test_clients.py
-    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged python3 -B tests/consul/test_programs.py
-    run_logged python3 -B tests/consul/test_differences.py
-    run_logged python3 -B tests/consul/test_suites.py
+    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} AS_ROOT=1 \
+        run_pytest -s tests/consul/test_{programs,differences}.py
+    run_pytest -s tests/consul/test_suites.py
     run_logged bench/peers/run --bad-day --rows crash
 }
 
 step_containers() {
+    need_root
     use_program
     run_logged tests/clients/build.sh programs
-    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged python3 -B tests/containers/test_engines.py
+    # All containers end with the shell, also after Ctrl-C. It reaps their orphans too.
+    # shellcheck disable=SC2016  # The inner shell expands it.
+    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged unshare --pid --mount-proc --kill-child \
+        bash -c '"$@"; exit $?' init pytest-3 --verbose --durations=10 -s tests/containers
 }
 
 step_grpc-clients() {
@@ -332,21 +348,22 @@ step_grpc-clients() {
 
 step_pipeline() {
     use_program
-    run_logged python3 -B tests/pipeline/test_pipeline.py
+    run_logged examples/pipeline/fetch
+    AS_ROOT=1 run_pytest -s tests/pipeline
 }
 
 step_pipeline-hosts() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
-    run_logged tests/packaging/run.sh pipeline_hosts
+    test_packaging pipeline_hosts
     command -v chef-solo || command -v cinc-solo ||
         note_step "Chef was skipped: it is not installed"
 }
 
 step_alerts() {
     use_program
-    PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_pages.py
-    PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_firewall.py
-    PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_blocked_ports.py
+    # All at once, because each waits for minutes.
+    AS_ROOT=1 run_pytest -n 10 tests/alerts/test_pages.py
+    AS_ROOT=1 run_pytest -n 3 -rA tests/alerts --ignore tests/alerts/test_pages.py
 }
 
 step_site() {
@@ -368,28 +385,27 @@ build_with_lab() {
 
 step_platforms() {
     build_for_packages
-    run_logged tests/packaging/run.sh platforms
+    GRAPEVINE_BINARY=build/release/grapevine test_packaging platforms kubernetes
 }
 
 step_install() {
     build_for_packages
-    run_logged tests/packaging/run.sh install
-    run_logged tests/packaging/run.sh container
+    GRAPEVINE_BINARY=build/release/grapevine test_packaging install container
 }
 
 step_deploys() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
-    run_logged tests/packaging/run.sh deploys
+    test_packaging deploys programs
 }
 
 step_setup() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
-    run_logged tests/packaging/run.sh setup
+    test_packaging setup
 }
 
 step_provisioning() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
-    run_logged tests/packaging/run.sh provisioning
+    test_packaging provisioning
 }
 
 # A step of its own, so that a release compiles these while other steps wait for daemons.
@@ -411,7 +427,7 @@ build_for_arm() {
 step_arm() {
     build_for_packages
     build_for_arm
-    run_logged tests/packaging/run.sh arm
+    GRAPEVINE_BINARY=build/release/grapevine test_packaging arm
 }
 
 step_upgrades() {
