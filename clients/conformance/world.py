@@ -58,7 +58,7 @@ class World(contextlib.ExitStack):
         super().__init__()
         self.root = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="gv")))
         self._key = f"1:{secrets.token_urlsafe(32)}"
-        self._daemons: dict[str, Daemon] = {}
+        self._daemons: dict[str, Any] = {}
         self._runs: dict[str, Any] = {}
         self._relays: dict[str, Relay] = {}
 

@@ -109,12 +109,12 @@ class Fleet:
         """Until each adapter has sent the requests of so many seconds, and some to each server."""
         before = {path: [len(each.arrivals(path)) for each in self.servers] for path in self.paths}
 
-        def has_arrived(path: str) -> bool:
-            new = [len(each.arrivals(path)) - old for each, old in zip(self.servers, before[path])]
-            return min(new) > 0 and sum(new) >= seconds * RATE
+        def new(path: str) -> list[int]:
+            return [len(each.arrivals(path)) - old for each, old in zip(self.servers, before[path])]
 
         for path in self.paths:
-            eventually(lambda: has_arrived(path), f"requests for {path} at all servers")
+            eventually(lambda: min(counts := new(path)) > 0 and sum(counts) >= seconds * RATE,
+                       lambda: f"{seconds * RATE} requests for {path} at all servers: {new(path)}")
 
     def hold_requests(self, server: Server) -> None:
         """Until the server has read a GET and a POST of each adapter, and has not answered."""

@@ -174,7 +174,7 @@ def three_hosts(engines: int, *flags: str) -> Iterator[list[EngineHost]]:
         try:
             yield hosts
         except Exception:
-            print(*(host.logs() for host in hosts))
+            print(*(host.logs() for host in hosts), hosts[1].daemon.run("status")[1], sep="\n")
             raise
         finally:
             for host in hosts[:engines]:
