@@ -144,8 +144,14 @@ class EngineHost(Processes):
         return now
 
     def remove_containers(self) -> None:
-        if names := self.run(ENGINE, "ps", "--all", "--quiet").split():
-            self.run(ENGINE, "rm", "--force", *(["--time=0"] if ENGINE == "podman" else []), *names)
+        def are_gone() -> bool:
+            if names := self.run(ENGINE, "ps", "--all", "--quiet").split():
+                # Podman ends with 2 if a container exits by itself at that moment.
+                self.run(ENGINE, "rm", "--force", *(["--time=0"] * (ENGINE == "podman")), *names,
+                         codes=(0, 2))
+            return not names
+
+        eventually(are_gone, lambda: self.run(ENGINE, "ps", "--all"))
 
     def ask(self, path: str) -> Any:
         status, text = get(self.daemon.state / "api.sock", f"/v1/overlays/demo/{path}")
