@@ -19,6 +19,12 @@ bool has_whole_lists(const service::Registry& registry) {
     return registry.follower().is_settled() && !registry.follower().is_partial();
 }
 
+service::Survey::UnmetHosts unmet_hosts(const service::Follower& follower) {
+    using enum service::Survey::UnmetHosts;
+    if (follower.is_partial()) return certain;
+    return follower.may_miss_services() ? possible : none;
+}
+
 auto renderers_in(const service::ReaderBook& book) {
     auto readers = book.attached();
     std::erase_if(readers, [](const auto& each) {
@@ -247,6 +253,7 @@ std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
         return refuse(Refusal::Code::conflict, "this host has not seen an eviction of that host",
                       "'grapevine admission' lists the evicted hosts", "evicted");
     }
+    running.survey.set_unmet_hosts(unmet_hosts(registry_.follower()));
     running.survey.advance(now);
     if (auto ask = running.survey.poll()) {
         auto inquiry = service::encode(ask->inquiry);

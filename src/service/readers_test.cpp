@@ -394,6 +394,39 @@ TEST_F(SurveyTest, after_a_query_has_ended_only_the_missing_are_asked_again) {
     EXPECT_EQ(asked().hosts, std::vector{kOther});
 }
 
+TEST_F(SurveyTest, a_host_that_has_not_joined_fails_drains_for_five_minutes_and_then_warns) {
+    using enum Survey::UnmetHosts;
+    using States = std::vector<ReaderState>;
+    const auto states = [&](Survey::UnmetHosts unmet, Purpose purpose = Purpose::drain) {
+        Survey once(now, catalogue, kSelf, {"web", purpose, 1s}, 2s);
+        once.set_unmet_hosts(unmet);
+        once.advance(now);
+        once.answered(now, kSelf, {});
+        once.advance(now += 1s);
+        States found;
+        for (const ReaderView& each : once.result().value().readers) found.push_back(each.state);
+        return found;
+    };
+    EXPECT_EQ(states(none), States());
+    EXPECT_EQ(states(certain, Purpose::confirm), States());
+    EXPECT_EQ(states(possible), States{ReaderState::assumed});
+    now = begun + Catalogue::kReaderLife - 2s;
+    EXPECT_EQ(states(certain), States{ReaderState::behind});
+    EXPECT_EQ(states(certain), States{ReaderState::assumed});
+}
+
+TEST_F(SurveyTest, a_host_that_joins_during_a_drain_asks_the_readers_that_it_finds) {
+    survey.set_unmet_hosts(Survey::UnmetHosts::certain);
+    EXPECT_EQ(asked().hosts, std::vector{kSelf});
+    survey.answered(now, kSelf, {});
+    survey.advance(now += 10s);
+    publish(kThird, Status::passing, "web");
+    survey.set_unmet_hosts(Survey::UnmetHosts::none);
+    EXPECT_EQ(asked().hosts, (std::vector{kSelf, kThird}));
+    for (const MemberId id : {kSelf, kThird}) survey.answered(now, id, {});
+    EXPECT_TRUE(result().readers.empty());
+}
+
 TEST_F(SurveyTest, a_dead_host_is_asked_when_it_returns) {
     publish(kThird, Status::passing, "web");
     set_member(kThird, control::MemberStatus::dead);
@@ -418,6 +451,24 @@ TEST_F(SurveyTest, a_dead_host_counts_for_five_minutes_and_only_for_instances_th
     EXPECT_TRUE(is_confirmed("new"));
     EXPECT_FALSE(is_confirmed("web"));
     EXPECT_TRUE(is_confirmed("web"));
+}
+
+TEST_F(SurveyTest, a_dead_host_counts_for_an_instance_that_it_had_before_this_host_lost_its_state) {
+    using enum control::MemberStatus;
+    const std::vector addresses{Endpoint::parse("10.0.0.1:9471").value()};
+    catalogue.take_member(now, {kSelf, "m1", alive, 0, addresses});
+    catalogue.take_member(now, {MemberId(9), "m1", dead, 0, addresses});
+    publish(kThird, Status::passing, "db");
+    set_member(kThird, dead);
+    for (const MemberId id : {MemberId(9), kSelf}) {
+        take({id, EntryKind::instance, "db"}, encode(PublishedInstance{2, "db"}).value());
+        now += 1s;
+    }
+    Survey drain(now, catalogue, kSelf, {"db", Purpose::drain, 1s}, 2s);
+    drain.advance(now);
+    for (const MemberId id : {kSelf, kOther}) drain.answered(now, id, {});
+    drain.advance(now + 1s);
+    EXPECT_FALSE(drain.result().value().is_confirmed());
 }
 
 TEST_F(SurveyTest, a_reader_that_fell_silent_while_this_daemon_was_away_counts_for_five_minutes) {

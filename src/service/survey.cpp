@@ -21,6 +21,17 @@ Survey::Survey(Instant now, const Catalogue& catalogue, MemberId self,
       until_(now + question.patience),
       delay_(delay) {}
 
+void Survey::set_unmet_hosts(UnmetHosts unmet) {
+    if (inquiry_.purpose != control::ReaderQuestion::Purpose::drain) return;
+    if (std::exchange(unmet_, unmet) != unmet) index_ = 0;
+}
+
+Instant Survey::unmet_until() const {
+    if (unmet_ != UnmetHosts::certain) return Instant::min();
+    const HostRecords& hosts = catalogue_.host_table().records();
+    return hosts.contains(self_) ? hosts.at(self_).since + Catalogue::kReaderLife : kNever;
+}
+
 void Survey::begin(Instant now) {
     hosts_.clear();
     unreached_.clear();
@@ -126,7 +137,7 @@ void Survey::advance(Instant now) {
         each = still_counts ? std::next(each) : hosts_.erase(each);
     }
     std::vector<MemberId> awaited;
-    Instant done_at = arrived_at_;
+    Instant done_at = std::max(arrived_at_, unmet_until());
     for (auto& [id, host] : hosts_) {
         if (host.is_older && !is_listing()) done_at = std::max(done_at, assumed_at_);
         if (host.is_older || host.readers) continue;
@@ -203,6 +214,14 @@ void Survey::finish(Instant now) {
              .state = assumed,
              .reason = "it is silent, and its programs may still use the old list",
              .host = name});
+    }
+    if (unmet_ != UnmetHosts::none) {
+        view.readers.push_back(
+            {.kind = control::ReaderKind::daemon,
+             .state = now < unmet_until() ? behind : assumed,
+             .reason = "this daemon has not joined yet, and programs there may use an old list; "
+                       "see 'grapevine info' here",
+             .host = "the rest of the overlay"});
     }
     std::ranges::sort(view.readers, {}, [](const control::ReaderView& one) {
         return std::tie(one.host, one.kind, one.who, one.state);

@@ -20,6 +20,9 @@ namespace grapevine::service {
 /// has been silent for Catalogue::kReaderLife or since before the instances were registered. A
 /// living host that does not answer is also asked through others.
 ///
+/// A daemon that has never joined knows no reader, but it may have lost its state, and other hosts
+/// may still list its address. For a drain, they count as one host that is silent since its start.
+///
 /// A machine (protocol/machine.hpp), without randomness.
 class Survey {
 public:
@@ -38,9 +41,16 @@ public:
         Duration patience{};
     };
 
+    /// Whether hosts exist that the catalogue lacks. A drain only warns of `possible` ones, because
+    /// this host may be the first.
+    enum class UnmetHosts : std::uint8_t { none, possible, certain };
+
     /// `catalogue` outlives it. `delay`: the time that the readers of older daemons get.
     Survey(Instant now, const Catalogue& catalogue, MemberId self,
            const control::ReaderQuestion& question, Duration delay);
+
+    /// A drain begins again when this changes.
+    void set_unmet_hosts(UnmetHosts unmet);
 
     // -- About the last `Ask` --
     void answered(Instant now, MemberId host, std::vector<control::ReaderView> readers);
@@ -73,6 +83,8 @@ private:
     /// Until when the readers of this host count.
     [[nodiscard]] Instant counts_until(MemberId id) const;
     [[nodiscard]] bool is_present(MemberId id) const;
+    /// Until when a drain waits for the unmet hosts.
+    [[nodiscard]] Instant unmet_until() const;
     void ask(Instant now, const std::vector<MemberId>& awaited);
     void ask_through_others(Instant now, std::vector<MemberId> awaited);
     void finish(Instant now);
@@ -86,6 +98,7 @@ private:
     Instant until_;
     Duration delay_;
     std::uint64_t index_ = 0;  ///< Of the list that has the fingerprint; 0: it has not begun.
+    UnmetHosts unmet_ = UnmetHosts::none;
     std::map<MemberId, Host> hosts_;
     std::set<std::string> unreached_;  ///< The silent hosts for which it waits no longer.
     Instant ask_at_ = kNever;
