@@ -11,6 +11,18 @@ MemberId host_in_question(const control::ReaderQuestion& question, MemberId self
     return question.purpose == control::ReaderQuestion::Purpose::drain ? self : question.evicted;
 }
 
+/// Whether a former member with the addresses of this host had the service, as before the loss of
+/// a state folder. An old list then leads to the new instances too.
+bool was_served_by_predecessor(const HostTable& table, const Inquiry& inquiry) {
+    const HostDescription* const host = table.description_of(inquiry.host);
+    const auto is_any = [](const InstanceRecord& /*instance*/) { return true; };
+    const auto has_served = [&](MemberId id) {
+        return id != inquiry.host && table.description_of(id)->addresses == host->addresses &&
+               table.are_all_instances(id, inquiry.name, is_any);
+    };
+    return host != nullptr && std::ranges::any_of(table.hosts_at(host->addresses), has_served);
+}
+
 }  // namespace
 
 Survey::Survey(Instant now, const Catalogue& catalogue, MemberId self,
@@ -76,7 +88,8 @@ bool Survey::may_use_old_list(const HostRecord& silent) const {
     const auto is_newer = [&](const InstanceRecord& each) { return each.first_at > silent.since; };
     return inquiry_.purpose != control::ReaderQuestion::Purpose::confirm && silent.statuses.reads &&
            !silent.visible.is_retired && !silent.statuses.has_left && !table.is_replaced(silent) &&
-           !table.are_all_instances(inquiry_.host, inquiry_.name, is_newer);
+           (!table.are_all_instances(inquiry_.host, inquiry_.name, is_newer) ||
+            was_served_by_predecessor(table, inquiry_));
 }
 
 Instant Survey::counts_until(MemberId id) const {
