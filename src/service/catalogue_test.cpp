@@ -623,6 +623,38 @@ TEST_F(CatalogueTest, only_a_namesake_that_appears_after_the_silence_replaces_a_
     EXPECT_TRUE(is_replaced()) << "its end was noticed after its successor had come";
 }
 
+// This host was frozen while the other one lost its state folder, and its new daemon died.
+TEST_F(CatalogueTest, a_host_is_not_replaced_by_a_predecessor_whose_death_is_noticed_late) {
+    using enum control::MemberStatus;
+    constexpr MemberId kSuccessor{3};
+    const auto successor = [&] { return catalogue.host_table().facts_of(kSuccessor).value(); };
+    serve(kOther);
+    pass(5min);
+    control::MemberView view{kSuccessor, "host-2", dead};
+    view.addresses = catalogue.host(kOther).value().addresses;
+    catalogue.take_member(now, view);
+    say(kSuccessor, {{1, Status::passing}}, /*is_restarting=*/false, 1min);
+    for (const auto status : {alive, suspect, dead}) {
+        pass(1s);
+        member(kOther, status);
+        EXPECT_FALSE(successor().is_replaced);
+        EXPECT_FALSE(successor().is_off);
+    }
+    member(kOther, alive);
+    EXPECT_TRUE(successor().is_replaced) << "the old state folder was restored";
+}
+
+TEST_F(CatalogueTest, a_predecessor_is_replaced_also_if_this_host_hears_of_it_last) {
+    serve(kOther);
+    pass(5s);
+    control::MemberView view{MemberId(3), "host-2", control::MemberStatus::dead};
+    view.addresses = catalogue.host(kOther).value().addresses;
+    catalogue.take_member(now, view);
+    say(view.id, {{1, Status::passing}}, /*is_restarting=*/false, 1min);
+    EXPECT_TRUE(catalogue.host_table().facts_of(view.id).value().is_replaced);
+    EXPECT_TRUE(catalogue.host_table().facts_of(view.id).value().is_off);
+}
+
 TEST_F(CatalogueTest, after_a_restart_a_namesake_replaces_a_host_unless_it_was_there_at_the_start) {
     serve(kOther);
     member(kOther, control::MemberStatus::dead);

@@ -7,6 +7,17 @@
 #include "control/services_lookup.hpp"
 
 namespace grapevine::service {
+namespace {
+
+/// Whether `other` had their common addresses before `gone`. A daemon that was frozen or cut off
+/// still has a former member as alive, while it learns of the successor and of its death. The order
+/// of arrival alone is no proof, because a newcomer hears of the living first.
+bool is_predecessor(const HostRecord& other, const HostRecord& gone) {
+    return other.came_at < gone.known_since && other.reported &&
+           (!gone.reported || other.reported->written < gone.reported->written);
+}
+
+}  // namespace
 
 void HostTable::set_visible(MemberId id, VisibleHost visible) {
     HostRecord& host = hosts_.at(id);
@@ -130,6 +141,7 @@ const HostRecord* HostTable::heir_of(const HostRecord& gone, const VisibleHost& 
     const Endpoint offered = visible.addresses().front();
     for (const MemberId id : hosts_at({offered})) {
         const HostRecord& other = hosts_.at(id);
+        if (id != self_ && is_predecessor(other, gone)) continue;
         // Several daemons can share a machine, and two private networks can share addresses.
         const bool came_later = other.known_since > gone.silent_since && !offered.is_loopback();
         if (other.is_present() &&
@@ -160,6 +172,7 @@ bool HostTable::is_replaced(const HostRecord& gone) const {
         const bool has_outlived =
             other.is_present() || (other.is_seen_going && other.since > gone.since);
         if (!has_outlived || other.visible.description.name != old.name) return false;
+        if (id != self_ && is_predecessor(other, gone)) return false;
         // A successor can be there before the silence of its predecessor is noticed.
         return other.known_since + kSilenceNotice > gone.silent_since ||
                (!old.addresses.empty() && other.visible.description.addresses == old.addresses);
