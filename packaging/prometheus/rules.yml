@@ -32,14 +32,14 @@ groups:
           instance_overlay:grapevine_members_reached:sum
           == on (overlay) group_left overlay:grapevine_members_reached:max
       # The two halves of a split overlay can be the larger one in turn. So a daemon that reaches more
-      # than half as many members as the best one keeps a critical alert open. For the alert of
+      # than half as many members as the best one keeps its alerts open. For the alert of
       # their own isolation, all isolated daemons count as one such half.
       - record: overlay_id:grapevine_problem:present
         expr: |
           group by (overlay, id, kind) (
             grapevine_problem_since_seconds
             and on (instance, overlay) instance_overlay:grapevine_members_reached:best
-            or label_replace(grapevine_alert_since_seconds, "id", "$1", "incident", "(.*)")
+            or label_replace(grapevine_alert_since_seconds or grapevine_alert, "id", "$1", "incident", "(.*)")
             and on (instance, overlay) 2 * instance_overlay:grapevine_members_reached:sum
               > on (overlay) group_left overlay:grapevine_members_reached:max
             or on (overlay, id) 2 * count by (overlay, id) (grapevine_problem_since_seconds{kind="isolated"})

@@ -266,6 +266,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 15}
 
+  - name: so does a warning that only one daemon reports
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 4x4 3x4 4x4 2x5}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 4x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 0x20}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="failing:web", kind="service_failing"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="failing:web", alert="instances_broken", subject="web"}', values: 1x20}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineInstancesBroken", service="web"}', value: 15}
+
   - name: other targets with the same instance, also in our job, neither silence nor raise an alert
     interval: 1m
     input_series:
