@@ -8,10 +8,10 @@ import threading
 import time
 from typing import Any
 
-from harness.daemons import environment
+from harness.daemons import CHECKOUT, environment
 from harness.waiting import PATIENCE, eventually
 from journal import Alert, Journal, Poll
-from watched import CHECKOUT, DIRECT, GUIDE
+from watched import DIRECT, GUIDE
 
 ADDRESS = "127.0.0.1:9090"
 POLL_SECONDS = 2

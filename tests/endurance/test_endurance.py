@@ -17,8 +17,7 @@ import threading
 import traceback
 from typing import NoReturn
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / each)
-             for each in ("system", "alerts")]
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / each) for each in (".", "alerts")]
 
 from fleet import Fleet, empty_journal
 from harness import networks
