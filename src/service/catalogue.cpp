@@ -10,6 +10,21 @@
 #include "control/choice/wishes.hpp"
 
 namespace grapevine::service {
+namespace {
+
+/// Whether a retired host counts as a member again although a successor has its addresses. A daemon
+/// that wakes from a freeze spreads such old news, and no drain of the successor covers the old
+/// instances. A host that has really returned removes its retirement.
+bool is_return_unproved(const HostTable& table, MemberId id, const HostRecord& host) {
+    if (!host.retirement || !host.is_present() || id == table.self()) return false;
+    const std::vector<Endpoint>& addresses = host.visible.description.addresses;
+    return std::ranges::any_of(table.hosts_at(addresses), [&](MemberId each) {
+        const HostRecord& other = table.records().at(each);
+        return !other.retirement && other.visible.description.addresses == addresses;
+    });
+}
+
+}  // namespace
 
 Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& remembered)
     : lists_(started, table_), saved_(remembered) {
@@ -448,7 +463,9 @@ void Catalogue::derive(Instant now, HostRecords::iterator host, const std::strin
         if (is_same && instance.is_hidden) return;
         return merge(now, lists_.checkers_of(instance), is_changed ? &instance : nullptr);
     }
-    const bool is_lost = !host->second.visible.is_up && published != Status::maintenance;
+    const bool is_up =
+        host->second.visible.is_up && !is_return_unproved(table_, host->first, host->second);
+    const bool is_lost = !is_up && published != Status::maintenance;
     stand(now, host, id, instance, is_lost ? Status::critical : published, is_changed);
 }
 
@@ -469,8 +486,9 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
         (is_available(facts.statuses.status_of(instance.number)) ||
          std::ranges::count(facts.statuses.failing, instance.number) > 0);
     const bool may_work = is_overlooked || is_damped_external;
-    const control::Fallback fallback =
+    control::Fallback fallback =
         may_work ? control::Fallback::failing_checks : facts.fallback_of(instance, status);
+    if (is_return_unproved(table_, host->first, facts)) fallback = control::Fallback::none;
     const bool is_unconfirmed =
         may_work || std::ranges::count(facts.statuses.unconfirmed, instance.number) > 0;
     const bool has_other_fallback =

@@ -644,6 +644,27 @@ TEST_F(CatalogueTest, a_host_is_not_replaced_by_a_predecessor_whose_death_is_not
     EXPECT_TRUE(successor().is_replaced) << "the old state folder was restored";
 }
 
+// A third host was frozen during the replacement, and then reports the former member as alive.
+TEST_F(CatalogueTest, a_replaced_host_serves_again_only_when_its_retirement_is_removed) {
+    using enum control::MemberStatus;
+    serve(kOther);
+    member(kOther, dead);
+    const Bytes retirement = encode(Retirement{1'000'000, false});
+    catalogue.take_entry(now, {{kOther, EntryKind::retirement}, retirement, version.next()});
+    member(kOther, alive);
+    EXPECT_EQ(available("web").size(), 1U) << "it has no successor";
+    control::MemberView successor{MemberId(3), "host-2", alive};
+    successor.addresses = catalogue.host(kOther).value().addresses;
+    member(kOther, dead);
+    catalogue.take_member(now, successor);
+    pass(1min);
+    member(kOther, alive);
+    EXPECT_EQ(available("web"), Texts());
+    catalogue.check_invariants();
+    catalogue.take_entry(now, {{kOther, EntryKind::retirement}});
+    EXPECT_EQ(available("web").size(), 1U);
+}
+
 TEST_F(CatalogueTest, a_predecessor_is_replaced_also_if_this_host_hears_of_it_last) {
     serve(kOther);
     pass(5s);
