@@ -12,7 +12,7 @@
 namespace grapevine::service {
 namespace {
 
-/// Whether a retired host counts as a member again although a successor has its addresses. A daemon
+/// Whether a retired host counts as a member again although another one has its addresses. A daemon
 /// that wakes from a freeze spreads such old news, and no drain of the successor covers the old
 /// instances. A host that has really returned removes its retirement.
 bool is_return_unproved(const HostTable& table, MemberId id, const HostRecord& host) {
@@ -20,7 +20,7 @@ bool is_return_unproved(const HostTable& table, MemberId id, const HostRecord& h
     const std::vector<Endpoint>& addresses = host.visible.description.addresses;
     return std::ranges::any_of(table.hosts_at(addresses), [&](MemberId each) {
         const HostRecord& other = table.records().at(each);
-        return !other.retirement && other.visible.description.addresses == addresses;
+        return each != id && other.is_present() && other.visible.description.addresses == addresses;
     });
 }
 
@@ -425,6 +425,12 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
         !is_retired && now < grace_until && !visible.description.addresses.empty();
     visible.is_up = is_there || is_in_grace;
     const bool is_changed = visible != host.visible;
+    std::set<MemberId> neighbours;
+    if (is_changed && is_settled_) {
+        neighbours = table_.hosts_at(visible.description.addresses);
+        if (visible.description.addresses != host.visible.description.addresses)
+            neighbours.merge(table_.hosts_at(host.visible.description.addresses));
+    }
     if (is_changed) show(id, host, std::move(visible));
     for (auto& [instance_id, instance] : host.instances)
         derive(now, found, instance_id, instance, is_changed);
@@ -436,12 +442,14 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
                : host.status && !host.is_member ? host.since + kRememberedMax
                                                 : kNever;
     if (host.due != kNever) timers_.emplace(host.due, id);
-    // It may be the heir of others. The end of the start derives all hosts anyway.
-    if (is_there && is_changed && is_settled_) {
-        for (const MemberId each : table_.hosts_at(host.visible.description.addresses)) {
-            const auto other = table_.records().find(each);
-            if (!other->second.is_present() && !other->second.was_found_off) derive(now, other);
-        }
+    // It may be the heir of others, or put their return in doubt. The end of the start derives all
+    // hosts anyway.
+    for (const MemberId each : neighbours) {
+        const auto other = table_.records().find(each);
+        if (each == id || other == table_.records().end()) continue;
+        const HostRecord& facts = other->second;
+        if (facts.is_present() ? facts.retirement.has_value() : is_there && !facts.was_found_off)
+            derive(now, other);
     }
     // Until the start is over, the entries of a remembered host may not have been read.
     const bool has_entries = !host.instances.empty() || host.reported || host.described ||

@@ -645,7 +645,7 @@ TEST_F(CatalogueTest, a_host_is_not_replaced_by_a_predecessor_whose_death_is_not
 }
 
 // A third host was frozen during the replacement, and then reports the former member as alive.
-TEST_F(CatalogueTest, a_replaced_host_serves_again_only_when_its_retirement_is_removed) {
+TEST_F(CatalogueTest, a_replaced_host_does_not_serve_beside_its_successor_while_it_is_retired) {
     using enum control::MemberStatus;
     serve(kOther);
     member(kOther, dead);
@@ -660,6 +660,11 @@ TEST_F(CatalogueTest, a_replaced_host_serves_again_only_when_its_retirement_is_r
     pass(1min);
     member(kOther, alive);
     EXPECT_EQ(available("web"), Texts());
+    for (const auto status : {dead, alive}) {
+        successor.status = status;
+        catalogue.take_member(now, successor);
+        EXPECT_EQ(available("web").empty(), status == alive);
+    }
     catalogue.check_invariants();
     catalogue.take_entry(now, {{kOther, EntryKind::retirement}});
     EXPECT_EQ(available("web").size(), 1U);
