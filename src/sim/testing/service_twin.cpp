@@ -25,7 +25,21 @@ struct TwinHost {
     service::HostDescription description;
     service::PublishedStatuses statuses;
     std::map<std::string, service::PublishedInstance> instances;
+    bool is_displaced = false;  ///< It has a retirement, and another member has its addresses.
 };
+
+bool shares_addresses(const protocol::Node& node, MemberId id, const service::HostRecords& hosts) {
+    const auto addresses_of = [&](MemberId each) {
+        const protocol::Member* const member = node.membership().find(each);
+        if (member == nullptr) return std::vector<Endpoint>();
+        const control::MemberView view = member_view_of(*member, {});
+        return control::is_present(view.status) ? view.addresses : std::vector<Endpoint>();
+    };
+    const std::vector<Endpoint> own = addresses_of(id);
+    return !own.empty() && std::ranges::any_of(hosts, [&](const auto& other) {
+        return other.first != id && addresses_of(other.first) == own;
+    });
+}
 
 std::map<MemberId, TwinHost> hosts_in_map(const protocol::Node& node, Instant now) {
     constexpr std::size_t kAll = 1'000'000'000;
@@ -77,7 +91,8 @@ std::vector<ServiceInstance> instances_on(const protocol::Node& node, MemberId i
         instance.metadata = published.metadata;
         instance.weight = published.weight;
         instance.status = host.statuses.status_of(published.number);
-        if (!is_present && !is_in_grace && instance.status != Status::maintenance)
+        if ((is_present ? host.is_displaced : !is_in_grace) &&
+            instance.status != Status::maintenance)
             instance.status = Status::critical;
         instance.is_available = is_available(instance.status);
         instance.is_unwatched = is_in_grace;
@@ -157,6 +172,8 @@ std::string difference_to_twin(const protocol::Node& node, Instant now,
     for (auto& [id, host] : hosts_in_map(node, now)) {
         const auto& records = catalogue.host_table().records();
         if (records.contains(id) && records.at(id).hides_instances()) continue;
+        host.is_displaced = id != node.membership().self() && records.contains(id) &&
+                            records.at(id).retirement && shares_addresses(node, id, records);
         const std::vector<ServiceInstance> shown = catalogue.find_on(id, {});
         for (ServiceInstance& instance : instances_on(
                  node, id, std::move(host), shown.empty() ? ServiceInstance() : shown[0])) {
