@@ -1,5 +1,7 @@
 #include "sim/year/episodes.hpp"
 
+#include <algorithm>
+
 #include "sim/dice.hpp"
 
 namespace grapevine::sim::year {
@@ -142,6 +144,31 @@ void fail_all_checks(Fleet& fleet) {
     run_a_while(fleet);
 }
 
+/// As when something that they all depend on comes and goes.
+void flap_all(Fleet& fleet) {
+    // web comes last, because it fails open.
+    constexpr std::array kChoices = {Service::cache, Service::queue, Service::web};
+    const Service service = *std::ranges::find_if(kChoices, [&](Service each) {
+        return fleet.plan(each).has_check(control::CheckType::http);
+    });
+    // The default check notices each phase, and a working phase is twice the allowance of a return.
+    for (int round = 0; round < 6; ++round) {
+        for (const HostIndex host : fleet.hosts_of(service))
+            fleet.break_program(host, service, State::sick);
+        fleet.run(4s);
+        for (const HostIndex host : fleet.hosts_of(service)) fleet.mend_program(host, service);
+        fleet.run(2 * kFaultAllowance);
+    }
+}
+
+void block_a_port(Fleet& fleet) {
+    // Only a port that has accepted before can page, and no caller has asked in the skipped time.
+    run_a_while(fleet);
+    const Service service = fleet.world().random().chance(0.5) ? Service::db : any_redundant(fleet);
+    fleet.block_port(any_server(fleet, service), service);
+    fleet.run(kUnnoticed);
+}
+
 // -- Trouble of Grapevine alone --
 
 void block_gossip(Fleet& fleet) {
@@ -173,6 +200,18 @@ void hang_daemons(Fleet& fleet) {
 void kill_daemon(Fleet& fleet) {
     fleet.kill_daemon(any_of(fleet, fleet.answering()));
     fleet.run(2s);
+}
+
+void restart_callers(Fleet& fleet) {
+    for (const auto end : {&Fleet::stop_daemon, &Fleet::kill_daemon}) {
+        fleet.run(5s);
+        const auto host = static_cast<HostIndex>(fleet.world().random().below(kProxyHost + 1));
+        fleet.host(host).is_restarting = true;
+        (fleet.*end)(host);
+        fleet.run(Fleet::kStep);
+        fleet.start_daemon(host);
+        fleet.run(5s);
+    }
 }
 
 void mistype(Fleet& fleet) {
@@ -380,27 +419,34 @@ std::vector<Episode> episodes() {
         {"the database's daemon pauses", nobody, on(pause_often)},
         {"the servers' daemons hang", nobody, on(hang_daemons)},
         {"a daemon crashes", nobody, on(kill_daemon)},
+        {"a caller's daemon restarts", nobody, on(restart_callers)},
         {"the database's daemon stays stopped", person, on(mistype)},
-        {"a program ends while its daemon restarts", nobody, on(crash_unwatched)},
+        {"a program ends while its daemon restarts", nobody, on(crash_unwatched),
+         Faults::overlapping},
         {"a reader's daemon hangs during a deploy", nobody, on(deploy_past_a_reader)},
-        {"the database restarts on a full disk", person, on(fill_disk)},
-        {"a server fails while daemons are silent", person, on(fail_twice)},
+        {"the database restarts on a full disk", person, on(fill_disk), Faults::overlapping},
+        {"a server fails while daemons are silent", person, on(fail_twice), Faults::overlapping},
         {"a proxy's gossip is dropped during a deploy", person, on(deploy_past_a_firewall)},
-        {"a proxy's daemon restarts without gossip", person, on(restart_behind_a_firewall)},
+        {"a proxy's daemon restarts without gossip", person, on(restart_behind_a_firewall),
+         Faults::overlapping},
         {"most servers freeze", person, on(freeze_most)},
         {"all instances are busy", nobody, on(overload_all)},
-        {"another machine gets the database's address", person, on(reuse_address)},
-        {"another program takes a port", person, on(reuse_port)},
+        {"another machine gets the database's address", person, on(reuse_address),
+         Faults::overlapping},
+        {"another program takes a port", person, on(reuse_port), Faults::overlapping},
     };
 }
 
 std::vector<Episode> long_episodes() {
     using enum Need;
     return {
-        {"a second service fails during an outage", person, on(lose_second_service)},
+        {"a second service fails during an outage", person, on(lose_second_service),
+         Faults::overlapping},
         {"one link breaks", person, on(break_one_link)},
         {"the database's machine freezes", person, on(freeze_database)},
         {"two hosts are split from the others", person, on(split_off_two)},
+        {"all instances flap", person, on(flap_all)},
+        {"a firewall blocks a port", person, on(block_a_port)},
     };
 }
 

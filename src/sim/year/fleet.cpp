@@ -82,11 +82,19 @@ bool Fleet::reaches(HostIndex from, HostIndex to) {
     return (host(to).is_on || host(to).has_stranger) && links_.carries_requests(from, to);
 }
 
+Duration Fleet::allowance_of(const Program& program) const {
+    const Plan& checks = plan(program.service);
+    const bool is_watched_end =
+        program.state == Program::State::stopped && checks.has_check(control::CheckType::process);
+    return checks.has_check(control::CheckType::http) && !is_watched_end ? kHttpCheckAllowance
+                                                                         : kEndAllowance;
+}
+
 bool Fleet::has_fault() {
     // The first host rightly reports that its other seeds do not answer.
     if (has_lost_host_ || !links_.is_sound() || size_ == 1) return true;
     const auto is_broken = [](const Program& each) {
-        return each.state != Program::State::working || each.is_drained;
+        return each.state != Program::State::working || each.is_drained || each.is_blocked;
     };
     for (HostIndex index = 0; index < size_; ++index) {
         const Host& machine = host(index);
@@ -110,7 +118,9 @@ service::PortAnswer Fleet::connect(HostIndex from, const std::string& address, s
     using enum service::PortAnswer;
     const HostIndex to = by_address_.contains(address) ? host_at(address) : from;
     if (!reaches(from, to)) return silent;
-    return listener(to, port) != nullptr ? accepts : refuses;
+    const Program* const found = listener(to, port);
+    if (found == nullptr) return refuses;
+    return found->is_blocked && from != to ? silent : accepts;
 }
 
 Computer::Port Fleet::get(HostIndex from, HostIndex to, std::uint64_t port,
@@ -119,6 +129,7 @@ Computer::Port Fleet::get(HostIndex from, HostIndex to, std::uint64_t port,
     if (!reaches(from, to)) return silent;
     const Program* const found = listener(to, port);
     if (found == nullptr) return closed;
+    if (found->is_blocked && from != to) return silent;
     if (found->has_stranger) return path == "/" ? working : unknown_path;
     constexpr std::array kByState = {closed, working, silent, failing, failing, silent};
     return kByState.at(static_cast<std::size_t>(found->state));
@@ -302,10 +313,12 @@ void Fleet::repair(HostIndex index) {
     Host& machine = host(index);
     const bool was_full = std::exchange(machine.computer.is_disk_full, false);
     if (machine.has_wrong_clock) set_clock(index, 0s);
+    machine.is_restarting = false;
     if (!machine.is_on) boot(index);
     if (!machine.daemon) start_daemon(index);
     while (api(index) == nullptr) run(kStep);
     for (Program& each : machine.programs) {
+        each.is_blocked = false;
         if (each.state != Program::State::working) {
             start_program(index, each.service);
         } else if (was_full) {
@@ -409,12 +422,9 @@ void Fleet::break_program(HostIndex index, Service service, Program::State state
                                      " fails",   " is busy"};
     note(index, name_of(service) + kByState.at(static_cast<std::size_t>(state)));
     Program& broken = *program(index, service);
-    const bool is_end = state == Program::State::stopped;
-    const bool needs_check = plan(service).has_check(control::CheckType::http) &&
-                             !(is_end && plan(service).has_check(control::CheckType::process));
-    broken.excused_until = world_.now() + (needs_check ? kHttpCheckAllowance : kEndAllowance);
     broken.state = state;
-    if (is_end) end_process(index, broken);
+    broken.excused_until = world_.now() + allowance_of(broken);
+    if (state == Program::State::stopped) end_process(index, broken);
 }
 
 void Fleet::mend_program(HostIndex index, Service service) {
@@ -425,6 +435,11 @@ void Fleet::mend_program(HostIndex index, Service service) {
 void Fleet::reuse_port(HostIndex index, Service service) {
     note(index, "another program takes the port of " + name_of(service));
     program(index, service)->has_stranger = true;
+}
+
+void Fleet::block_port(HostIndex index, Service service) {
+    note(index, "a firewall blocks the port of " + name_of(service));
+    program(index, service)->is_blocked = true;
 }
 
 bool Fleet::drain(HostIndex index, Service service) {

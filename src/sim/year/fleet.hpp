@@ -35,6 +35,8 @@ struct Host {
     bool has_stranger = false;  ///< It is scrapped, and a machine without a daemon has its address.
     bool is_frozen = false;     ///< Only its kernel runs.
     bool has_wrong_clock = false;
+    /// Its daemon restarts as under the shipped unit, or has just done so. Lookups wait for it.
+    bool is_restarting = false;
     /// Rises whenever its daemon may have lost what it had stored without a flush.
     std::uint32_t memory_losses = 0;
     std::uint32_t daemon_starts = 0;
@@ -74,6 +76,8 @@ public:
     [[nodiscard]] std::vector<HostIndex> hosts_of(Service service);
     /// Some machine answers at the address of `to`.
     [[nodiscard]] bool reaches(HostIndex from, HostIndex to);
+    /// The time that the checks of this broken program need to notice its fault.
+    [[nodiscard]] Duration allowance_of(const Program& program) const;
     /// Anything is not as it should be, or a host has gone for good and nobody has said so.
     [[nodiscard]] bool has_fault();
     void note_dismissals() { has_lost_host_ = false; }
@@ -139,6 +143,7 @@ public:
     void mend_program(HostIndex index, Service service);
     /// A program of some other service takes the port of this stopped one.
     void reuse_port(HostIndex index, Service service);
+    void block_port(HostIndex index, Service service);
     /// True if the daemon confirms that no reader uses the instance any more.
     bool drain(HostIndex index, Service service);
     void restore(HostIndex index, Service service);

@@ -18,15 +18,19 @@ Judge::Judge(std::uint64_t seed, Admission admission) : fleet(seed) {
 }
 
 void Judge::play(const Episode& episode) {
-    card.begin(episode.name);
+    card.begin(episode.name, episode.faults);
     pager.begin(episode.need);
     write_at_ = {};
     episode.play(*this);
     write_at_ = kEndOfTime;
     fleet.repair();
+    const Moment audit_at = fleet.world().now() + kAuditAllowance;
     // A jump would turn the last seconds of a recovery into a night.
     fleet.run(15s);
     for (int wait = 0; wait < 60 && !pager.is_calm(); ++wait) fleet.run(1s);
+    while (callers.untrue_list() && fleet.world().now() < audit_at) fleet.run(1s);
+    if (const auto list = callers.untrue_list())
+        card.add(Score::harmed, 1, *list + " after the repair");
     writers.drain();
     fleet.skip(12h);
     fleet.run(1s);

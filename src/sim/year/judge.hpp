@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -18,10 +19,14 @@ struct Episode {
     std::string_view name;
     Need need = Need::nobody;
     std::function<void(Judge&)> play;
+    Faults faults = Faults::single;
 };
 
 /// A fleet with its users. They see the daemons only as applications and operators do.
 struct Judge {
+    /// All lists must be right this long after a repair.
+    static constexpr Duration kAuditAllowance = std::chrono::minutes(2);
+
     explicit Judge(std::uint64_t seed, Admission admission = Admission::off);
 
     /// Plays the episode while keys are written, and lets a night pass. Problems that outlast the
@@ -32,7 +37,8 @@ struct Judge {
 
     Fleet fleet;
     Scorecard card{fleet.world()};
-    Callers callers{fleet, card};
+    WrongAnswers wrong_answers{card};
+    Callers callers{fleet, card, wrong_answers};
     Pager pager{fleet, callers, card};
     Writers writers{fleet, card};
 

@@ -189,7 +189,7 @@ void play_overlaps(Judge& judge) {
 }  // namespace
 
 Episode overlapping_faults() {
-    return {"faults overlap", Need::person, play_overlaps};
+    return {"faults overlap", Need::person, play_overlaps, Faults::overlapping};
 }
 
 }  // namespace grapevine::sim::year

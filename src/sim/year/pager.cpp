@@ -19,6 +19,7 @@ bool is_of_service(control::AlertKind kind) {
 
 void Pager::begin(Need need) {
     need_ = need;
+    may_repeat_.clear();
     short_before_.clear();
     for (const auto& [service, since] : short_since_) short_before_.insert(name_of(service));
     // Nothing is scraped while quiet time is skipped, so every scrape may have met some fault.
@@ -56,9 +57,18 @@ std::optional<std::set<Pager::Alert>> Pager::scrape() {
             if (is_reported || (2 * view->members > most && alerts_.contains(critical)))
                 alerts.insert(critical);
         }
+        if (2 * view->members > most) keep_warnings(*view, alerts);
         if (counts) add_warnings(*view, alerts);
     }
     return alerts;
+}
+
+void Pager::keep_warnings(const control::StatusView& view, std::set<Alert>& alerts) const {
+    for (const control::ProblemView& problem : view.problems) {
+        for (const Alert& open : alerts_) {
+            if (open.first.name == problem.id && !problem.alerts.empty()) alerts.insert(open);
+        }
+    }
 }
 
 /// A warning keeps its first kind, and stays while its incident is listed.
@@ -94,7 +104,7 @@ bool Pager::has_cause(const Subject& subject) {
     return std::ranges::any_of(kServices, [&](Service service) {
         if (name_of(service) != subject.name) return false;
         const bool is_down = subject.kind == control::AlertKind::service_down;
-        return callers_.longest_outage(service).length > 0s ||
+        return !callers_.outages(service).empty() ||
                working_instances(service, /*must_be_heard=*/true) <
                    (is_down ? 1 : fleet_.plan(service).needs());
     });
@@ -103,16 +113,30 @@ bool Pager::has_cause(const Subject& subject) {
 void Pager::judge_page(const Subject& subject) {
     const std::string page = fmt::format("page '{} {}'", to_string(subject.kind), subject.name);
     ++card_.verdict.pages;
-    const bool is_repeated = !paged_.try_emplace(subject, kEndOfTime).second;
+    const bool has_recovered = recovered_.erase(subject) > 0;
+    const bool is_repeated = !paged_.try_emplace(subject, kEndOfTime).second && !has_recovered;
+    const bool may_repeat = may_repeat_.erase(subject) > 0;
     // A fleet of one host cannot have the instances that a service needs.
     const bool is_old =
         subject.kind == control::AlertKind::service_short && short_before_.contains(subject.name);
     if (need_ == Need::nobody && !is_old) {
         card_.add(Score::needless, 1, page + ", although nobody is needed");
+    } else if (is_repeated && may_repeat) {
+        card_.excuse(Excuse::repeated, 1);
     } else if (is_repeated) {
         card_.add(Score::needless, 1, page + " for the second time");
     }
     card_.note(page);
+}
+
+void Pager::note_end(const Subject& subject) {
+    card_.note(fmt::format("the alert '{} {}' ends", to_string(subject.kind), subject.name));
+    std::optional<Service> down;
+    for (const Service service : kServices) {
+        if (subject == Subject{control::AlertKind::service_down, name_of(service)}) down = service;
+    }
+    if (card_.faults_overlap() && witnesses_.were_away(down, kOutlastAllowance))
+        may_repeat_.insert(subject);
 }
 
 void Pager::judge_silence(Service service) {
@@ -127,17 +151,54 @@ void Pager::judge_silence(Service service) {
                (is_of_service(kind) && name == name_of(service));
     });
     if (is_named || now < jumped_at_ + kJumpAllowance) return;
-    const Callers::Outage outage = callers_.longest_outage(service);
-    if (outage.length > kQuietAllowance) {
-        card_.add(Score::missed, kScrapePause / 1s, outage.text + ", and no alert names that");
-    } else if (short_since_.contains(service) &&
-               now > short_since_.at(service) + kShortageAllowance) {
-        card_.add(Score::missed, kScrapePause / 1s,
-                  name_of(service) + " has too few instances, and no alert names that");
+    const auto miss = [this](const std::string& what) {
+        card_.add(Score::missed, kScrapePause / 1s, what + ", and no alert names that");
+    };
+    bool is_late = false;
+    for (const auto& [host, length] : callers_.outages(service)) {
+        if (length <= kQuietAllowance) continue;
+        is_late = true;
+        // All daemons are scraped, so the witness is also the scraped daemon that keeps running.
+        if (card_.faults_overlap() && !witnesses_.has_stayed(host, kQuietAllowance)) continue;
+        return miss(fmt::format("{}: all requests for {} have failed for {} s",
+                                fleet_.host(host).name, name_of(service), length / 1s));
+    }
+    if (short_since_.contains(service) && now > short_since_.at(service) + kShortageAllowance) {
+        is_late = true;
+        if (!card_.faults_overlap() || witnesses_.has_any_stayed(kShortageAllowance))
+            return miss(name_of(service) + " has too few instances");
+    }
+    if (is_late) card_.excuse(Excuse::unwatched, kScrapePause / 1s);
+}
+
+void Pager::judge_diagnosis(Service service) {
+    const auto is_blocked = [&](HostIndex host) {
+        return fleet_.program(host, service)->is_blocked;
+    };
+    if (std::ranges::none_of(fleet_.hosts_of(service), is_blocked)) {
+        blocked_since_.erase(service);
+        return;
+    }
+    const Moment now = fleet_.world().now();
+    // The fault began after the scrape before.
+    const Moment since = blocked_since_.try_emplace(service, now - kScrapePause).first->second;
+    if (now <= since + kDiagnosisAllowance) return;
+    const std::string id = "condition:port_unreachable:" + name_of(service);
+    const auto shows_it = [&](const control::ProblemView& problem) {
+        return problem.id == id || std::ranges::count(problem.absorbed, id) > 0;
+    };
+    for (const HostIndex host : fleet_.answering()) {
+        if (std::ranges::any_of(fleet_.api(host)->status().view().problems, shows_it)) continue;
+        return card_.add(Score::missed, kScrapePause / 1s,
+                         fmt::format("{}: status does not show {}", fleet_.host(host).name, id));
     }
 }
 
 void Pager::step() {
+    witnesses_.step();
+    for (const auto& [subject, since] : paged_) {
+        if (card_.faults_overlap() && !has_cause(subject)) recovered_.insert(subject);
+    }
     const Moment now = fleet_.world().now();
     if (now < scrape_at_) return;
     if (now > scrape_at_ + 1h) jumped_at_ = now;
@@ -145,6 +206,9 @@ void Pager::step() {
     auto present = scrape();
     if (!present) return;
     const std::set<Alert> before = std::exchange(alerts_, *std::move(present));
+    for (const Alert& alert : before) {
+        if (!alerts_.contains(alert)) note_end(alert.first);
+    }
     std::set<Subject> firing;
     for (const Alert& alert : alerts_) {
         firing.insert(alert.first);
@@ -162,11 +226,21 @@ void Pager::step() {
         }
         each = is_over ? paged_.erase(each) : std::next(each);
     }
-    for (const Service service : kServices) judge_silence(service);
+    for (const Service service : kServices) {
+        judge_silence(service);
+        judge_diagnosis(service);
+    }
 }
 
 void Pager::clean_up() {
-    control::OverlayStatus& status = fleet_.api(fleet_.answering().front())->status();
+    // A daemon that was away during a fault may not show it, and the page has come from another.
+    const HostIndex host = std::ranges::max(fleet_.answering(), {}, [this](HostIndex each) {
+        std::uint64_t count = 0;
+        for (const control::ProblemView& problem : fleet_.api(each)->status().view().problems)
+            count += problem.is_dismissable ? problem.count : 0;
+        return count;
+    });
+    control::OverlayStatus& status = fleet_.api(host)->status();
     const std::vector<control::ProblemView> problems = status.view().problems;
     for (const control::ProblemView& problem : problems) {
         if (problem.is_dismissable && status.dismiss(problem.id, {}))

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "sim/year/callers.hpp"
+#include "sim/year/witnesses.hpp"
 
 namespace grapevine::sim::year {
 
@@ -25,6 +26,8 @@ public:
     static constexpr Duration kShortageAllowance = std::chrono::minutes(5);
     /// An alert may outlast its cause by the minute after a relapse, and by the recovery.
     static constexpr Duration kOutlastAllowance = std::chrono::seconds(90);
+    /// The status of each host must show a blocked port after this time.
+    static constexpr Duration kDiagnosisAllowance = std::chrono::seconds(90);
     /// Daemons take a jump of the clocks for a stall, after which they catch up before they page.
     static constexpr Duration kJumpAllowance = std::chrono::seconds(10);
     static constexpr Duration kScrapePause = std::chrono::seconds(5);
@@ -55,20 +58,30 @@ private:
 
     /// Nothing if no daemon can be scraped.
     [[nodiscard]] std::optional<std::set<Alert>> scrape();
+    void keep_warnings(const control::StatusView& view, std::set<Alert>& alerts) const;
     void add_warnings(const control::StatusView& view, std::set<Alert>& alerts) const;
     [[nodiscard]] std::uint64_t working_instances(Service service, bool must_be_heard);
     [[nodiscard]] bool has_cause(const Subject& subject);
     void judge_page(const Subject& subject);
     void judge_silence(Service service);
+    void judge_diagnosis(Service service);
+    void note_end(const Subject& subject);
 
     Fleet& fleet_;
     const Callers& callers_;
     Scorecard& card_;
+    Witnesses witnesses_{fleet_, callers_};
     std::set<Alert> alerts_;
     /// The subjects that have paged, and since when they have had no cause. kEndOfTime: they have
     /// one.
     std::map<Subject, Moment> paged_;
+    /// The subjects of this episode whose last alert ended after a witness had been away.
+    std::set<Subject> may_repeat_;
+    /// The subjects whose cause has ended since their last page, while faults overlapped. Another
+    /// fault can bring a new cause before the old alert ends.
+    std::set<Subject> recovered_;
     std::map<Service, Moment> short_since_;
+    std::map<Service, Moment> blocked_since_;
     /// The services that were short when this episode began.
     std::set<std::string> short_before_;
     std::map<HostIndex, Moment> failed_at_;  ///< The last scrape without an answer.

@@ -76,6 +76,10 @@ bool Plan::has_check(CheckType type) const {
     return std::ranges::count(spec_.checks, type, &control::ServiceCheck::type) > 0;
 }
 
+bool Plan::prefers(HostIndex host) const {
+    return !spec_.policy.empty() && host == kPrimaryHost;
+}
+
 bool Plan::has_telling_check() const {
     return std::ranges::count(spec_.checks, health_check_of(service_)) > 0;
 }

@@ -34,6 +34,8 @@ public:
     [[nodiscard]] bool has_check(control::CheckType type) const;
     /// Another program on its port would fail its HTTP check.
     [[nodiscard]] bool has_telling_check() const;
+    /// Its policy puts the instance of this host before the others.
+    [[nodiscard]] bool prefers(HostIndex host) const;
     [[nodiscard]] std::uint64_t needs() const { return spec_.needs; }
 
 private:
@@ -61,7 +63,8 @@ struct Program {
     bool must_register = false;            ///< As soon as its daemon answers.
     /// It is stopped, and a program of some other service listens on its port.
     bool has_stranger = false;
-    Moment excused_until{};  ///< The end of the time that its check needs for its last fault.
+    bool is_blocked = false;  ///< A firewall drops what other hosts send to its port.
+    Moment excused_until{};   ///< The end of the time that its check needs for its last fault.
     std::shared_ptr<void> connection{};
 
     [[nodiscard]] bool serves() const {

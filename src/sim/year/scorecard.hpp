@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <fmt/core.h>
 #include <string>
@@ -11,6 +12,9 @@
 
 namespace grapevine::sim::year {
 
+/// Which promises hold in an episode. tests/judge.md has both sets.
+enum class Faults : std::uint8_t { single, overlapping };
+
 /// Adds up the scores, and remembers what led to the first point of each.
 class Scorecard {
 public:
@@ -18,7 +22,8 @@ public:
 
     explicit Scorecard(const World& world) : world_(world) {}
 
-    void begin(std::string_view episode) {
+    void begin(std::string_view episode, Faults faults = Faults::single) {
+        faults_ = faults;
         episode_ = episode;
         begun_ = world_.now();
         story_.clear();
@@ -33,13 +38,19 @@ public:
             counts->values.at(static_cast<std::size_t>(score)) += count;
         if (verdict.first.contains(score)) return;
         Finding& first = verdict.first[score];
-        first = {1 + (begun_.time_since_epoch() / std::chrono::days(1)),
-                 episode_,
-                 {story_.begin(), story_.end()}};
+        first = {day(), episode_, {story_.begin(), story_.end()}};
         first.story.push_back(dated(what));
     }
     void excuse(Excuse excuse, std::uint64_t count) {
         verdict.excused.at(static_cast<std::size_t>(excuse)) += count;
+    }
+    void withdraw(Excuse excuse, std::uint64_t count) {
+        verdict.excused.at(static_cast<std::size_t>(excuse)) -= count;
+    }
+    [[nodiscard]] bool faults_overlap() const { return faults_ == Faults::overlapping; }
+    /// The day on which this episode began.
+    [[nodiscard]] std::int64_t day() const {
+        return 1 + (begun_.time_since_epoch() / std::chrono::days(1));
     }
 
     Verdict verdict;
@@ -52,6 +63,7 @@ private:
 
     const World& world_;
     std::string episode_;
+    Faults faults_ = Faults::single;
     Moment begun_{};
     std::deque<std::string> story_;
 };

@@ -46,6 +46,10 @@ void Sight::step(bool is_informed) {
             Process& process = processes_[&program];
             if (process.pid != program.pid) process = {.pid = program.pid};
             if (program.is_drained || !program.serves()) process.listed_at = kEndOfTime;
+            const bool is_told = is_informed && program.serves() && hears(server);
+            process.heard_working = is_told ? process.heard_working + Fleet::kStep : Duration();
+            process.is_reported = servers_[server].is_reached &&
+                                  (process.is_reported || process.heard_working > kFaultAllowance);
             const bool sees_end =
                 is_informed && program.state == Program::State::stopped && !program.has_stranger;
             count(process.watched_end, kWatchedEndMin, sees_end);
@@ -55,9 +59,12 @@ void Sight::step(bool is_informed) {
     }
 }
 
-void Sight::note_listed(const Program& program) {
-    Moment& listed_at = processes_[&program].listed_at;
-    listed_at = std::min(listed_at, fleet_.world().now());
+void Sight::note_listed(HostIndex server, const Program& program) {
+    Process& process = processes_[&program];
+    // A list that has had it all the time shows no news.
+    if (process.listed_at != kEndOfTime) return;
+    process.listed_at = fleet_.world().now();
+    if (program.serves() && hears(server)) process.is_reported = true;
 }
 
 bool Sight::has_long_heard(HostIndex server) const {
@@ -75,7 +82,7 @@ Moment Sight::excused_until(HostIndex server, const Program& program) const {
     Duration of_checks{};
     if (program.state == Program::State::stopped) {
         // A program that ends just as its daemon falls silent is like a host that fails.
-        of_checks = seen.is_heard ? kEndAllowance : kFaultAllowance;
+        of_checks = seen.is_heard ? fleet_.allowance_of(program) : kFaultAllowance;
     } else if (fleet_.plan(program.service).has_check(control::CheckType::http)) {
         of_checks = kHttpCheckAllowance;
     }

@@ -21,7 +21,7 @@ public:
     /// Before the requests of each step. `is_informed`: the daemon of this host answers lookups.
     void step(bool is_informed);
     /// A lookup on this host has given the program.
-    void note_listed(const Program& program);
+    void note_listed(HostIndex server, const Program& program);
 
     /// The daemon of the server runs, and its gossip with this host passes.
     [[nodiscard]] bool hears(HostIndex server) const { return servers_[server].is_heard; }
@@ -33,9 +33,10 @@ public:
     /// The program has been listed here since its last start, fault or drain, or it should be.
     /// `anywhere`: when any host first listed it.
     [[nodiscard]] bool has_listed(HostIndex server, const Program& program, Moment anywhere) const;
-    /// This host could not reach the machine for a time, and has not heard its daemon since.
-    [[nodiscard]] bool has_lost_track_of(HostIndex server) const {
-        return servers_[server].was_unreachable;
+    /// Its daemon has reported it working since it last ended or was out of reach: while the two
+    /// daemons heard each other, it was first listed here, or the time for that news has passed.
+    [[nodiscard]] bool is_reported(const Program& program) const {
+        return processes_.at(&program).is_reported;
     }
     /// The daemon of this host had the time to see that the program's port was closed or silent.
     [[nodiscard]] bool has_seen_end(const Program& program) const;
@@ -55,6 +56,8 @@ private:
     struct Process {
         std::int64_t pid = 0;
         Moment listed_at = kEndOfTime;
+        bool is_reported = false;
+        Duration heard_working{};    ///< For how long without a gap.
         Duration watched_end{};      ///< For how long without a gap, while its port was free.
         Duration watched_absence{};  ///< The same while its address was.
     };

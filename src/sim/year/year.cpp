@@ -55,6 +55,7 @@ Verdict run_year(std::uint64_t seed, Admission admission) {
         }
     }
     std::vector<Growth> growth = judge.measure();
+    judge.wrong_answers.judge_share();
     Judge young(seed, admission);
     young.play(growth_to(Fleet::kHostsMax));
     const std::vector<Growth> reference = young.measure();

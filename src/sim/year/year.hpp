@@ -16,19 +16,34 @@ enum class Score : std::uint8_t { lost, harmed, misrouted, missed, needless };
 inline constexpr std::array<std::string_view, 5> kScoreNames = {"lost", "harmed", "misrouted",
                                                                 "missed", "needless"};
 
-/// Why a request that has failed or gone astray is no fault of Grapevine.
-enum class Excuse : std::uint8_t { unanswered, untold, unchecked, rebooted, unknowable, warned };
+/// Why a failed request, or a late or second page, breaks no promise.
+enum class Excuse : std::uint8_t {
+    unanswered,
+    untold,
+    unchecked,
+    unknowable,
+    warned,
+    blocked,
+    unreported,
+    brief,
+    unwatched,
+    repeated
+};
 struct ExcuseText {
     std::string_view name;
     std::string_view meaning;
 };
-inline constexpr std::array<ExcuseText, 6> kExcuses{{
+inline constexpr std::array<ExcuseText, 10> kExcuses{{
     {"unanswered", "the caller's own daemon gave no answer"},
     {"untold", "the instance broke in such a time"},
     {"unchecked", "the program hung behind a silent daemon, and has no HTTP check"},
-    {"rebooted", "the working machine had been off, and its daemon was still silent"},
     {"unknowable", "another program had the port, and the caller's host could not find that out"},
     {"warned", "the drain had named the caller's host in its warning"},
+    {"blocked", "a firewall blocked the port of the instance"},
+    {"unreported", "faults overlapped, and no daemon had reported a working instance again"},
+    {"brief", "faults overlapped, and the list was wrong for at most 5 s"},
+    {"unwatched", "seconds of a late page: faults overlapped, and no witness had kept running"},
+    {"repeated", "second pages: faults overlapped, and a witness had been away"},
 }};
 
 /// By Score: acknowledged things, requests, requests, seconds and pages.
@@ -71,10 +86,13 @@ struct Verdict {
     std::vector<Growth> growth;
     std::uint64_t acknowledged = 0;
     std::uint64_t requests = 0;
-    std::array<std::uint64_t, kExcuses.size()> excused{};  ///< Requests, by Excuse.
+    std::array<std::uint64_t, kExcuses.size()> excused{};  ///< By Excuse.
     std::uint64_t pages = 0;
     std::uint64_t trace_hash = 0;
 
+    [[nodiscard]] std::uint64_t excused_as(Excuse excuse) const {
+        return excused.at(static_cast<std::size_t>(excuse));
+    }
     [[nodiscard]] bool is_ok() const {
         return total == Counts() && std::ranges::all_of(growth, &Growth::is_level);
     }
