@@ -316,6 +316,8 @@ TEST(Judge, only_the_recent_absence_of_a_witness_explains_the_end_of_an_alert) {
     scene.fleet.links().add({Links::Fault::Kind::cut, {3}, {0}});
     EXPECT_FALSE(is_explained_by_restart(2, 2));
     EXPECT_TRUE(is_explained_by_restart(3, 3));
+    EXPECT_TRUE(witnesses.were_all_away({"host-4"}, 8s));
+    EXPECT_FALSE(witnesses.were_all_away({"host-3", "host-4"}, 8s));
     // Now every daemon can see the outage.
     scene.fleet.break_program(0, Service::db, Program::State::stopped);
     EXPECT_FALSE(is_explained_by_restart(1, 3));

@@ -20,6 +20,7 @@ bool is_of_service(control::AlertKind kind) {
 void Pager::begin(Need need) {
     need_ = need;
     may_repeat_.clear();
+    sources_.clear();
     short_before_.clear();
     for (const auto& [service, since] : short_since_) short_before_.insert(name_of(service));
     // Nothing is scraped while quiet time is skipped, so every scrape may have met some fault.
@@ -48,18 +49,27 @@ std::optional<std::set<Pager::Alert>> Pager::scrape() {
     if (views.empty()) return std::nullopt;
     const std::uint64_t most = std::ranges::max(views, {}, &control::StatusView::members)->members;
     std::set<Alert> alerts;
+    std::map<Subject, std::set<std::string>> sources;
     for (const control::StatusView* view : views) {
         // Except for testimony, only the daemons that reach the most members raise an alert.
         const bool counts = view->members == most;
         for (const control::CriticalAlert& alert : view->alerts) {
             const Alert critical{{alert.kind, alert.service}, alert.id};
             const bool is_reported = alert.is_due && (counts || alert.is_testified);
-            if (is_reported || (2 * view->members > most && alerts_.contains(critical)))
+            if (is_reported || (2 * view->members > most && alerts_.contains(critical))) {
                 alerts.insert(critical);
+                sources[critical.first].insert(view->host);
+            }
+        }
+        for (const control::ProblemView& problem : view->problems) {
+            if (problem.kind != control::ProblemKind::condition) continue;
+            for (const control::ProblemDetail& detail : problem.details)
+                sources[{control::AlertKind::condition, problem.id}].insert(detail.host);
         }
         if (2 * view->members > most) keep_warnings(*view, alerts);
         if (counts) add_warnings(*view, alerts);
     }
+    for (auto& [subject, hosts] : sources) sources_[subject] = std::move(hosts);
     return alerts;
 }
 
@@ -135,7 +145,8 @@ void Pager::note_end(const Subject& subject) {
     for (const Service service : kServices) {
         if (subject == Subject{control::AlertKind::service_down, name_of(service)}) down = service;
     }
-    if (card_.faults_overlap() && witnesses_.were_away(down, kOutlastAllowance))
+    if (card_.faults_overlap() && (witnesses_.were_away(down, kOutlastAllowance) ||
+                                   witnesses_.were_all_away(sources_[subject], kOutlastAllowance)))
         may_repeat_.insert(subject);
 }
 

@@ -80,6 +80,8 @@ private:
     /// The subjects whose cause has ended since their last page, while faults overlapped. Another
     /// fault can bring a new cause before the old alert ends.
     std::set<Subject> recovered_;
+    /// The hosts that last kept a critical alert open, or last had a condition.
+    std::map<Subject, std::set<std::string>> sources_;
     std::map<Service, Moment> short_since_;
     std::map<Service, Moment> blocked_since_;
     /// The services that were short when this episode began.

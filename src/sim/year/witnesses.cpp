@@ -43,4 +43,15 @@ bool Witnesses::were_away(std::optional<Service> down, Duration span) const {
            });
 }
 
+bool Witnesses::were_all_away(const std::set<std::string>& names, Duration span) const {
+    const std::vector<HostIndex> running = fleet_.answering();
+    return !names.empty() && std::ranges::none_of(running, [&](HostIndex host) {
+        const auto is_heard = [&](HostIndex other) {
+            return other != host && fleet_.links().carries_gossip(host, other);
+        };
+        return names.contains(fleet_.host(host).name) && has_stayed(host, span) &&
+               std::ranges::any_of(running, is_heard);
+    });
+}
+
 }  // namespace grapevine::sim::year

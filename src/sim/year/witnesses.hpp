@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "sim/year/callers.hpp"
@@ -25,6 +27,8 @@ public:
     /// Whether an absence explains that an alert ends now. `down`: the service, if the alert says
     /// that one is down. If every daemon can see the cause, each of them must have been away.
     [[nodiscard]] bool were_away(std::optional<Service> down, Duration span) const;
+    /// Each of the hosts with these names has been away, or hears no other daemon. False for none.
+    [[nodiscard]] bool were_all_away(const std::set<std::string>& names, Duration span) const;
 
 private:
     struct Daemon {
