@@ -68,13 +68,15 @@ json::object year_json(const sim::year::Verdict& verdict, std::uint64_t seed) {
         {"first", std::move(first)}};
     for (std::size_t index = 0; index < verdict.excused.size(); ++index)
         year[sim::year::kExcuses.at(index).name] = verdict.excused.at(index);
+    // Releases up to 0.5.0 had this name for it.
+    year["rebooted"] = verdict.excused_as(sim::year::Excuse::unreported);
     return year;
 }
 
 std::string year_page(const sim::year::Verdict& verdict, std::uint64_t seed, const Paint& paint) {
     std::string page = paint(Style::strong, fmt::format("year, seed {}", seed)) + "\n" +
                        scores_table(verdict, paint);
-    Table excused({{"COUNTED APART"}, {"REQUESTS", kRight}, {"MEANING"}});
+    Table excused({{"COUNTED APART"}, {"VALUE", kRight}, {"MEANING"}});
     for (std::size_t index = 0; index < verdict.excused.size(); ++index) {
         const auto& [name, meaning] = sim::year::kExcuses.at(index);
         excused.add(
