@@ -283,8 +283,10 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     }
     if (is_here && !host.is_present()) {
         host.came_at = now;
+        // This may be old news from a member that has hung, and another machine may have the
+        // address by now. So the breaks of a machine that was off last until its daemon answers.
+        if (!host.was_found_off) host.breaks.clear();
         host.has_lost_grace = host.was_found_off = false;
-        host.breaks.clear();
     }
     // A list of the members can show a death before its report says how it was found.
     host.is_refused = host.is_refused || (member.is_refused && !is_here);

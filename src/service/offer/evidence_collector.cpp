@@ -55,6 +55,16 @@ void forget_breaks(Catalogue& catalogue, MemberId id) {
     while (!host.breaks.empty()) catalogue.set_break(id, *host.breaks.begin(), /*has_break=*/false);
 }
 
+/// After a break, an answer of a port does not confirm what others say: that the member is there.
+bool needs_answer_of_daemon(const HostTable& table, MemberId id) {
+    const auto found = table.records().find(id);
+    if (found == table.records().end() || !found->second.is_present()) return false;
+    const HostRecord& host = found->second;
+    return std::ranges::any_of(host.instances, [&](const auto& each) {
+        return host.breaks.contains(each.second.number) && host.has_tcp_port(each.first);
+    });
+}
+
 }  // namespace
 
 // -- Facts about hosts --
@@ -108,7 +118,10 @@ bool EvidenceCollector::follow_cut_off() {
 }
 
 void EvidenceCollector::follow_port(Instant now, MemberId host, PortAnswer answer) {
-    if (answer != PortAnswer::silent) return (void)unreached_.erase(host);
+    if (answer != PortAnswer::silent) {
+        if (!needs_answer_of_daemon(catalogue_.host_table(), host)) unreached_.erase(host);
+        return;
+    }
     // The pings begin again when that host returns or our overlay restarts, without their verdict.
     if (paths_.contains(host) && paths_.at(host) == Path::silent) unreached_.insert(host);
     const Probes::Machine machine = probes_.machine_of(host);

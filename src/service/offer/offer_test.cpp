@@ -349,6 +349,19 @@ TEST_F(OfferTest, a_machine_that_was_off_before_our_restart_must_answer_this_hos
     EXPECT_EQ(used(2s), "23");
 }
 
+TEST_F(OfferTest, old_news_that_an_off_machine_lives_sends_no_request_to_its_reused_address) {
+    adjust = [](PublishedInstance& instance) { instance.is_tcp = true; };
+    add({2, 3});
+    become({2}, dead);
+    ports[2] = PortAnswer::silent;
+    used(10s);
+    ports.clear();
+    become({2}, alive);
+    EXPECT_EQ(used(2s), "3");
+    selector.take_paths(now, {.verdicts = {{.host = id(2)}}});
+    EXPECT_EQ(used(), "23");
+}
+
 TEST_F(OfferTest, answers_that_arrive_together_wake_the_readers_once) {
     add({2, 3, 4});
     become({2, 3, 4}, dead);
