@@ -58,8 +58,12 @@ class Silence(Hosts):
             self.assertEqual(consul(new, path), 500, path)
         for command in ("service show web", "service list", "state get none", "state list"):
             self.assertIn("has not joined", new.run(*command.split())[2], command)
+        code, _, errors = new.run("service", "drain", "own", "--timeout", "1s")
+        self.assertNotEqual(code, 0)
+        self.assertIn("the rest of the overlay", errors)
 
         new.machine.shell("nft flush ruleset")
+        self.ask(new, "service", "drain", "own")
         becomes(lambda: (dns(new), dns(new, "none")), (["192.0.2.1"], "NXDOMAIN"))
         self.assertEqual(consul(new, "kv/none"), 404)
         new.machine.filter(NO_GOSSIP)
@@ -78,6 +82,7 @@ class Silence(Hosts):
         self.assertIn("SERVFAIL", output(new, "dig", "@127.0.0.1", "-p", "8600",
                                          "h1.node.grapevine.internal"))
         becomes(lambda: dns(new, "own"), ["192.0.2.2"])
+        self.assertIn("warning: the rest of the overlay", new.run("service", "drain", "own")[2])
         self.ask(new, "service", "deregister", "own")
         becomes(lambda: consul(new, "health/service/own"), [])
 
