@@ -73,8 +73,9 @@ install_debian_packages() {
         exit 3
     }
     # Debian starts the servers that it installs. The tests start their own, on loopback.
-    local servers='^(nginx|haproxy|prometheus|prometheus-alertmanager|caddy|redis-server)$'
+    local servers='^(nginx|haproxy|prometheus|prometheus-alertmanager|caddy|redis-server|serf|etcd)$'
     for name in "${chosen[@]}"; do
+        name=${name/#etcd-server/etcd} # The name of its unit.
         [[ -d /run/systemd/system && $name =~ $servers ]] || continue
         "${as_root[@]}" systemctl disable --now "$name" >>"$log" 2>&1 ||
             say "$name may be running now; stop it with: systemctl disable --now $name"

@@ -7,7 +7,7 @@ CHECK_STEPS=(format workflows lint sanitizers fuzz asan scenarios mono lint-libr
     heavy year mutations determinism)
 NAMED_STEPS=(tsan libraries platforms install old-programs calls site consul-clients grpc-clients
     containers pipeline pipeline-hosts deploys setup alerts provisioning endurance other-builds
-    upgrades arm asan-simulated year-admission seeds)
+    upgrades arm benchmarks asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' other-builds'
@@ -53,7 +53,7 @@ step_workflows() {
 }
 
 step_lint() {
-    git ls-files -z '*.sh' dev .ci/run bench/{site,throughput}/run \
+    git ls-files -z '*.sh' dev .ci/run bench/throughput/run \
         examples/pipeline/{bin,fetch,machine,pack,run,status,host/{postinst,prerm,resign,start}} |
         run_logged xargs -0 shellcheck -x
     run_logged flake8 . tests/consul/suites/consul
@@ -366,6 +366,14 @@ step_alerts() {
     AS_ROOT=1 run_pytest -n 3 -rA tests/alerts --ignore tests/alerts/test_pages.py
 }
 
+# Without use_memory_for_files, because large_map counts the writes to a disk.
+step_benchmarks() {
+    use_program
+    build dev gv_benchmarks
+    run_logged tests/clients/build.sh programs
+    GRAPEVINE_BENCH_DIR=$PWD/build/dev run_logged bench/run.sh --smallest
+}
+
 step_site() {
     step_build_site
     [[ -n $PACKAGED ]] || build_with_lab
@@ -502,6 +510,7 @@ need_for_steps() {
             *libraries) sections+=(lint clients libraries) ;;
             old-programs) sections+=(clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
+            benchmarks) need_micromamba "$step" && sections+=(bench peers) ;;
             upgrades) sections+=(released) ;;
             other-builds) sections+=(released site package roots arm64 armhf) ;;
             platforms) sections+=(site package roots platforms) ;;
@@ -516,6 +525,10 @@ need_for_steps() {
     need_npm
     [[ " $* " != *" consul-clients "* ]] || need_consul_clients
     [[ " $* " != *" grpc-clients "* ]] || need_grpc_clients
+    [[ " $* " != *" benchmarks "* ]] || go -C bench/throughput list -m >/dev/null || {
+        say_error "benchmarks needs Go 1.26 or later on the path: see https://go.dev/dl/"
+        exit 3
+    }
 }
 
 # Changes with every edit, committed or not.

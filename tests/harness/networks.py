@@ -59,6 +59,16 @@ class Namespace:
     def ip(self, *arguments):
         subprocess.run([*self.enter, "ip", *arguments], check=True, capture_output=True, text=True)
 
+    @contextlib.contextmanager
+    def entered(self):
+        """Sockets, threads and processes that this thread makes meanwhile are in the namespace."""
+        with open("/proc/thread-self/ns/net") as own, open(f"/proc/{self.pid}/ns/net") as other:
+            _call("setns", other.fileno(), CLONE_NEWNET)
+            try:
+                yield
+            finally:
+                _call("setns", own.fileno(), CLONE_NEWNET)
+
     def shell(self, script):
         subprocess.run([*self.enter, "sh", "-ec", script], check=True)
 
@@ -119,23 +129,24 @@ def isolated(script=""):
 
     A test can then use the usual ports and folders. The shell script prepares them.
     """
-    def call(function, *arguments):
-        if function(*arguments) != 0:
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), function.__name__)
-
-    libc, folder = ctypes.CDLL(None, use_errno=True), os.getcwd()
+    folder = os.getcwd()
     with open("/proc/thread-self/ns/net") as network, open("/proc/thread-self/ns/mnt") as mounts:
-        call(libc.unshare, CLONE_NEWNET | CLONE_NEWNS)
+        _call("unshare", CLONE_NEWNET | CLONE_NEWNS)
         try:
             subprocess.run(["sh", "-ec", f"mount --make-rprivate /; ip link set lo up; {script}"],
                            check=True)
             yield
         finally:
             # The kernel moves no thread that shares its root folder with another one.
-            call(libc.unshare, CLONE_FS)
-            call(libc.setns, network.fileno(), CLONE_NEWNET)
-            call(libc.setns, mounts.fileno(), CLONE_NEWNS)
+            _call("unshare", CLONE_FS)
+            _call("setns", network.fileno(), CLONE_NEWNET)
+            _call("setns", mounts.fileno(), CLONE_NEWNS)
             os.chdir(folder)
+
+
+def _call(name, *arguments):
+    if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments) != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), name)
 
 
 @functools.cache
