@@ -73,7 +73,7 @@ install_debian_packages() {
         exit 3
     }
     # Debian starts the servers that it installs. The tests start their own, on loopback.
-    local servers='^(nginx|haproxy|prometheus|prometheus-alertmanager|caddy|redis-server|serf|etcd)$'
+    local servers='^(nginx|haproxy|prometheus(-alertmanager)?|caddy|redis-server|serf|etcd)$'
     for name in "${chosen[@]}"; do
         name=${name/#etcd-server/etcd} # The name of its unit.
         [[ -d /run/systemd/system && $name =~ $servers ]] || continue

@@ -247,7 +247,8 @@ show_failure() {
     local name=$1 log=$2
     printf '%s-- %s: lines with errors --%s\n' "$BOLD" "$log" "$PLAIN"
     grep -nE 'error[: ]|ERROR: |FAILED|Failure$|\*\*\*(Failed|Exception|Timeout)|Assertion|seed' \
-        "$log" | grep -vE ' Passed | PASSED |^[0-9]+:tests/\S+ *$|[0-9]:? +Start +[0-9]+: ' | head -n 20 | cut -c1-300 || true
+        "$log" | grep -vE ' Passed | PASSED |^[0-9]+:tests/\S+ *$|[0-9]:? +Start +[0-9]+: ' |
+        head -n 20 | cut -c1-300 || true
     printf '%s-- the end of it --%s\n' "$BOLD" "$PLAIN"
     tail -n 40 "$log" | cut -c1-300
     [[ ! -f $LOG_FOLDER/$name.command ]] ||
