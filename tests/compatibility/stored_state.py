@@ -202,7 +202,7 @@ class Recorder:
     def wait_for(self, agent: Agent, *keys: str) -> None:
         for key in keys:
             path = f"{MAIN}/state/{urllib.parse.quote(key, safe='')}"
-            eventually(lambda at=path: agent.ask("GET", at).status == 200, f"{key} is there",
+            eventually(lambda: agent.ask("GET", path).status == 200, f"{key} is there",
                        seconds=20)
 
     def write_records(self) -> None:
@@ -341,10 +341,10 @@ class Recorder:
             (self.folder / name).mkdir()
             with Agent("--name", name, "--join", rule("invite", "--role", "web", *here), "--bind",
                        "127.0.0.1:0", folder=self.folder / name, overlay="guarded") as host:
-                eventually(lambda at=host: at.ask("GET", f"{GUARDED}/services").status == 200,
+                eventually(lambda: host.ask("GET", f"{GUARDED}/services").status == 200,
                            f"{name} is admitted", seconds=20)
                 self.call("PUT", f"{GUARDED}/services/web", {"port": 80}, host)
-                eventually(lambda of=name: of in self.first.ask(
+                eventually(lambda: name in self.first.ask(
                     "GET", f"{GUARDED}/services/web").text, f"{name} is listed", seconds=20)
         rule("evict", "stolen", *here)
 
