@@ -50,7 +50,7 @@ class Host(Namespace):
         self.shell("nft flush ruleset")
 
     def unplug(self) -> None:
-        """Packets in both directions are lost, and nobody is told."""
+        """Drops all packets in both directions, without an error for their senders."""
         self._network.ip("link", "set", self._port, "nomaster")
 
     def plug_in(self) -> None:
