@@ -37,6 +37,18 @@ Duration pause_between_readings(const Catalogue& catalogue) {
                                 Settling::kWaitMax);
 }
 
+/// No drain waits for a machine that has announced its shutdown, or warns of it. So after the boot,
+/// the disk may have instances whose drain was confirmed, and their hosts are found some round
+/// trips before the map is compared. A mere restart must not wait for that: programs are calling.
+bool may_have_missed_drains(const HostTable& table) {
+    const auto own = table.records().find(table.self());
+    if (own == table.records().end() || !own->second.statuses.is_shutting_down) return false;
+    return std::ranges::any_of(table.records(), [&](const auto& entry) {
+        const auto& [id, host] = entry;
+        return id != table.self() && !host.instances.empty() && !host.visible.is_retired;
+    });
+}
+
 }  // namespace
 
 void Follower::start(Instant now, bool has_seeds) {
@@ -283,7 +295,10 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
         catalogue_.host_table().abandoned(now).size() == HostTable::kAbandonedMax;
     next_reading_ = now + (has_backlog ? kBacklogPause : kAuditInterval);
     if (settling_) {
-        if (!is_loaded_) settling_->had_instances = catalogue_.size() > 0 && !last.is_newcomer;
+        if (!is_loaded_) {
+            settling_->had_instances = catalogue_.size() > 0 && !last.is_newcomer &&
+                                       !may_have_missed_drains(catalogue_.host_table());
+        }
         settling_->is_read = true;
         settling_->is_synced = last.is_synced && !last.is_reloading;
         if (settling_->has_steady_view) next_reading_ = now + pause_between_readings(catalogue_);

@@ -67,6 +67,26 @@ std::string wipe_during_an_absence(std::uint64_t seed) {
     return hosts.settle(0s);
 }
 
+std::string drain_while_a_machine_is_off(std::uint64_t seed) {
+    Served hosts(seed, {4});
+    hosts.erase(3, "web");
+    // A comparison of larger maps takes more round trips than one of the members.
+    for (int key = 0; key < 500; ++key) hosts.world().put_state(0, std::to_string(key), "value");
+    hosts.world().run_for(2s);
+    hosts.computer(3).is_shutting_down = true;
+    hosts.stop(3);
+    hosts.computer(3).is_shutting_down = false;
+    hosts.world().run_for(10s);
+    hosts.drain(0, "web", true);
+    hosts.world().run_for(30s);
+    hosts.start(3);
+    const service::Follower& follower = hosts.daemon(3)->services().registry().follower();
+    for (int step = 0; step < 20'000 && !follower.is_settled(); ++step)
+        hosts.world().run_for(100us);
+    if (!follower.is_settled()) return "m3 gives no answer two seconds after its boot";
+    return hosts.listed(3).size() == 2 ? hosts.settle(3s) : "m3 lists a drained instance";
+}
+
 std::string program_killed_in_a_slow_stop(std::uint64_t seed) {
     Served hosts(seed, {2});
     hosts.start_beside(0, "db", 81);
@@ -259,6 +279,7 @@ std::string ttl_ends_during_a_restart(std::uint64_t seed) {
 constexpr std::array kServiceScenarios = std::to_array<ServiceScenario>({
     {"wipe_of_the_map", wipe_of_the_map},
     {"wipe_during_an_absence", wipe_during_an_absence},
+    {"drain_while_a_machine_is_off", drain_while_a_machine_is_off},
     {"program_killed_in_a_slow_stop", program_killed_in_a_slow_stop},
     {"entry_removed_by_another", entry_removed_by_another, Mutant::never_republish},
     {"death_during_a_pause", death_during_a_pause, Mutant::keep_old_members},
