@@ -2,7 +2,8 @@
 # Runs the benchmarks. ./dev bench builds first.
 #
 #   bench/run.sh                    all but those that compare with other systems
-#   bench/run.sh NAME [OPTION...]   one
+#   bench/run.sh NAME...            these, in turn
+#   bench/run.sh NAME OPTION...     one
 #   bench/run.sh --smallest         all, as smallest.txt says; a missed goal is no failure
 #
 # GRAPEVINE_BINARY is the daemon under test, GRAPEVINE_BENCH_DIR where micro benchmarks were built.
@@ -28,10 +29,14 @@ for file in bench/*.py bench/*/run bench/*/main.cpp; do
 done
 mapfile -t names < <(printf '%s\n' "${!programs[@]}" | sort)
 
-run_all() {
+are_names() {
+    local word
+    for word in "$@"; do [[ -n $word && -n ${programs[$word]:-} ]] || return 1; done
+}
+
+run_each() {
     local name failed=0
-    for name in "${names[@]}"; do
-        [[ ${programs[$name]} != */run ]] || continue
+    for name in "$@"; do
         echo "== $name"
         "${programs[$name]}" || failed=1
     done
@@ -75,13 +80,17 @@ run_smallest() {
 }
 
 if (($# == 0)); then
-    run_all
+    own=()
+    for name in "${names[@]}"; do [[ ${programs[$name]} == */run ]] || own+=("$name"); done
+    run_each "${own[@]}"
 elif [[ $* == --smallest ]]; then
     rm -rf "$LOGS" && mkdir -p "$LOGS"
     run_smallest | tee "$LOGS/results"
     awk '/^ok / { passed++ } /^FAILED / { failed++ }
          END { printf "%d passed, %d failed\n", passed, failed; exit failed > 0 }' "$LOGS/results"
-elif [[ -n $1 && -n ${programs[$1]:-} ]]; then
+elif (($# > 1)) && are_names "$@" && [[ ${programs[$1]} != */run ]]; then
+    run_each "$@"
+elif are_names "$1"; then
     exec "${programs[$1]}" "${@:2}"
 else
     echo "error: no benchmark '$1': give only --smallest, or one of: ${names[*]}" >&2
