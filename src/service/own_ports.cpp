@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <fmt/core.h>
+#include <span>
 #include <utility>
 
 #include "base/subnet.hpp"
@@ -48,9 +49,9 @@ void OwnPorts::look(Port& port, const Kernel& kernel) {
     };
     const bool is_open = listens_at(instance.address);
     if (is_open && port.is_tcp) return;
-    const auto* const loopback =
-        is_open ? kLoopbacks.end() : std::ranges::find_if(kLoopbacks, listens_at);
-    if (!is_open && (loopback == kLoopbacks.end() || offered->is_loopback())) return;
+    const std::span loopbacks(kLoopbacks);
+    const auto loopback = is_open ? loopbacks.end() : std::ranges::find_if(loopbacks, listens_at);
+    if (!is_open && (loopback == loopbacks.end() || offered->is_loopback())) return;
     // The listeners of this host say nothing about the same port at the address of a container.
     if (instance.has_own_address && !kernel.is_this_host(instance.address)) return;
     port.is_tcp = true;
