@@ -6,6 +6,7 @@ empty. There is no way out of the network. It takes root, also that of a user na
 """
 
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -14,6 +15,7 @@ import shlex
 import signal
 import subprocess
 import tempfile
+import unittest
 
 from harness import networks
 from harness.daemons import BINARY, CHECKOUT
@@ -56,6 +58,16 @@ mount -o remount,bind,ro /
 """
 
 
+@functools.cache
+def why_no_mounts() -> str:
+    """Containers and old kernels refuse these. Any other failure of a host must fail its test."""
+    script = """mount -t tmpfs none /mnt; cd /mnt; mkdir files work
+        mount -t overlay -o userxattr,lowerdir=/etc,upperdir=files,workdir=work none /etc"""
+    tried = subprocess.run(["unshare", "--pid", "--fork", "--mount-proc", "sh", "-ec", script],
+                           capture_output=True, text=True, check=False)
+    return f"a host cannot mount its files: {tried.stderr.strip()}" if tried.returncode else ""
+
+
 class Host(networks.Namespace):
     def __init__(self, name: str) -> None:
         words = shlex.join([name, str(CHECKOUT), str(pathlib.Path(BINARY).resolve().parent)])
@@ -67,6 +79,8 @@ class Network(networks.Network):
     """Its hosts are made when they are first asked for."""
 
     def __init__(self) -> None:
+        if reason := why_no_mounts():
+            raise unittest.SkipTest(reason)
         super().__init__()
         self.hosts: dict[str, Host] = {}
 
