@@ -57,6 +57,7 @@ test("the first screen names all five faults with their start, and the drain apa
     const box = await item.getByText(kMoment).boundingBox();
     expect(box!.y + box!.height).toBeLessThan(kScreen.viewport.height);
   }
+  expect(await fault(/^db-1 is dead/).locator(".cure code").allTextContents()).toEqual(["grapevine history db-1", "grapevine retire --host db-1"]);
   expect(await region("Problems").textContent()).not.toContain("kernel");
   await expect.poll(() => page.title()).toBe("(5) Overview – shop – Grapevine");
   expect(await icon()).toContain(">5</text>");

@@ -52,12 +52,14 @@ function retire(store: OverlayStore, service: string): void {
   `${service} is retired.`, () => store.request("POST", ["retirements"], { body: { names: [service], kind: "service" } }));
 }
 
-/** A command at the end of a cure is selected with one click. */
+/** Each command of a cure is selected with one click. */
 function Cure({ text }: { text: string }) {
-  const [, words = text, command] = /^(.*: |)(grapevine [^;,]*)$/s.exec(text) ?? [];
+  // Both groups stay in the result, so every third part is a command.
+  const parts = text.split(/(^|: )(grapevine [^;,]*)(?=;|$)/);
   return (
     <p class="cure">
-      {text !== "" && <span class="visually-hidden">What to do: </span>}{words}{command !== undefined && <code>{command}</code>}
+      {text !== "" && <span class="visually-hidden">What to do: </span>}
+      {parts.map((part, index) => (index % 3 === 2 ? <code key={index}>{part}</code> : part))}
     </p>
   );
 }
