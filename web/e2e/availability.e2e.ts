@@ -75,6 +75,8 @@ test("an outage that is over keeps its length and its place in the history", asy
   await region("Availability").getByRole("listitem").filter({ hasText: /\d+ (s|min) from .* until \d/ }).waitFor();
   await region("History").getByRole("link", { name: "app-105 is up again" }).waitFor();
   await picture(page, "many-outage");
+  await show("/services?last=15m");
+  await picture(page, "many-services", 2_000);
 });
 
 test("a service shows which version runs where, and with which weight", async () => {
