@@ -27,6 +27,14 @@ Request page_of_keys(const std::string& prefix, const std::string& after) {
     return request;
 }
 
+/// Whether it can mean that a young daemon is still learning. Handlers write their keys for each
+/// event, so with steady events the view would never be calm.
+bool is_news(const Change& change) {
+    if (change.kind != Kind::keys) return change.record_key.empty();
+    const json::value& row = change.after.is_null() ? change.before : change.after;
+    return !string_at(row, "key").starts_with(kHandlersPrefix);
+}
+
 }  // namespace
 
 void Feed::want(const Selections& reads) {
@@ -238,7 +246,6 @@ void Feed::settle() {
     if (!is_confirmed_ && relies_on_daemon()) moment.wake_at(young_until_);
     if (wants_problems_) problems_.advance(context_);
     failure_.reset();
-    context_.reports.clear(control::ConditionKind::render_waiting, "daemon");
 }
 
 std::vector<Change> Feed::advance() {
@@ -266,9 +273,9 @@ std::vector<Change> Feed::advance() {
     if (context_.view.lost_count() > lost_before) lost_at_ = moment.now;
     if (stage_ == Stage::settled) return changes;
     if (stage_ != Stage::settling) return {};
-    for (const Change& change : changes) {
-        if (change.record_key.empty()) news_at_ = moment.now;
-    }
+    // The daemon is back, and must not get a report that says to start it.
+    context_.reports.clear(control::ConditionKind::render_waiting, "daemon");
+    if (std::ranges::any_of(changes, is_news)) news_at_ = moment.now;
     settle();
     return {};
 }

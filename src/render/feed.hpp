@@ -10,6 +10,9 @@
 
 namespace grapevine::render {
 
+/// Of the keys in which handlers that run on one host share their turn and progress.
+inline constexpr std::string_view kHandlersPrefix = "render/handlers/";
+
 /// Keeps the view equal to what the daemon knows. It opens the event stream, reads all lists, and
 /// then applies the stream. After any error it begins again, without end.
 ///

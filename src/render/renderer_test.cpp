@@ -335,6 +335,38 @@ TEST_F(Handling, changes_during_a_restart_are_one_run_with_old_and_new) {
     EXPECT_TRUE(input.at_pointer("/changes/1/kind") == "removed");
 }
 
+TEST_F(Handling, the_progress_of_another_host_does_not_delay_files_after_a_restart) {
+    const GroupSpec proxy = group();
+    handler().is_on_one_host = true;
+    handler().topics = {">"};
+    host.config.groups = {proxy};
+    set_member("b");
+    start();
+    host.stop_daemon();
+    run(1s);
+    set_web("b");
+    host.start_daemon();
+    for (int event = 0; event < 12; ++event) {
+        put("render/handlers/h/done/b", to_json(json::object{{"p", event}}));
+        run(500ms);
+    }
+    EXPECT_EQ(host.text(), "ab");
+}
+
+TEST_F(Rendering, a_daemon_that_is_back_is_not_reported_while_the_view_settles) {
+    start();
+    host.stop_daemon();
+    run(5s);
+    EXPECT_TRUE(host.has_condition("render_waiting"));
+    host.start_daemon();
+    for (int round = 0; round < 12; ++round) {
+        set_web(fmt::format("h{}", round));
+        run(500ms);
+    }
+    EXPECT_EQ(host.text(), "a");
+    EXPECT_FALSE(host.has_condition("render_waiting"));
+}
+
 TEST_F(Handling, reaching_the_minimum_is_a_change) {
     handler().reads[0].minimum = 2;
     start();
