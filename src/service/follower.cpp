@@ -37,7 +37,7 @@ Duration pause_between_readings(const Catalogue& catalogue) {
                                 Settling::kWaitMax);
 }
 
-/// No drain waits for a machine that has announced its shutdown, or warns of it. So after the boot,
+/// Drains give up on a machine that has announced its shutdown, without a warning. After the boot,
 /// the disk may have instances whose drain was confirmed, and their hosts are found some round
 /// trips before the map is compared. A mere restart must not wait for that: programs are calling.
 bool may_have_missed_drains(const HostTable& table) {
