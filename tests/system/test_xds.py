@@ -206,6 +206,7 @@ def test_real_clients_follow_a_service():
         follow_a_service(language)
 
 
+@pytest.mark.timeout(1200 if WITH_ALL else 300)
 def test_real_clients_go_through_outages():
     """The pauses of gRPC grow with an outage, so with all clients each lasts for minutes."""
     def outlast():
