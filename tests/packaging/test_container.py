@@ -54,8 +54,17 @@ def engine(host: Namespace, hosts_file: str = "") -> Iterator[Callable[..., str]
                              f"--tmpdir={work}/tmp", f"--network-config-dir={work}/net",
                              "--storage-driver=vfs", *words, CONTAINERS_CONF=f"{work}/engine.conf")
 
+        def are_pods_removed() -> bool:
+            """Podman unmounts a stopped container in the background, and can fail until then."""
+            try:
+                podman("pod", "rm", "--all", "--force")
+            except SystemExit as failure:
+                tell(str(failure))
+                return False
+            return True
+
         stack.callback(podman, "rm", "--all", "--force")
-        stack.callback(podman, "pod", "rm", "--all", "--force")
+        stack.callback(eventually, are_pods_removed, "the pods are removed")
         stack.callback(podman, "pod", "stop", "--all")
         yield podman
 
