@@ -248,7 +248,15 @@ void Events::settle(Instant now, Flow& flow) {
     flow.repair.drop_below(stream.head(), load_);
     if (!stream.is_behind()) {
         flow.repair.attempt = 0;
+        if (flow.due == kNever) return;
         schedule(flow, kNever);
+        if (own_.channel != 0) return;
+        // The repair of the publisher's later epochs has waited for this one.
+        for (auto later = flows_.upper_bound(stream.id());
+             later != flows_.end() && later->first.publisher == stream.id().publisher; ++later) {
+            Flow& next = later->second;
+            if (next.due != kNever && next.repair.in_flight().empty()) schedule(next, now);
+        }
         return;
     }
     flow.repair.watch_hole(now, stream.head(), stream.known());

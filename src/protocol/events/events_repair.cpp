@@ -12,13 +12,35 @@
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {
+namespace {
+
+/// True if an earlier epoch of the same publisher lacks events, and has advanced after `since`.
+/// Until it is whole, the events of `stream` could only wait in `Causal`, whose limits of time and
+/// size a backlog exceeds. So they stay with the members that retain them.
+bool follows_epoch_in_repair(const auto& flows, wire::StreamId stream, Instant since) {
+    if (stream.channel != 0) return false;
+    return std::any_of(flows.lower_bound({stream.publisher, Epoch()}), flows.find(stream),
+                       [since](const auto& earlier) {
+                           return earlier.second.stream.is_behind() &&
+                                  earlier.second.repair.hole().since > since;
+                       });
+}
+
+}  // namespace
 
 void Events::repair(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
     assert(flow.stream.is_behind());
-    watch_backlog(now, flow);
     // The timer fires up to a quarter early: also expire the requests of the last attempt then.
     repair.expire(now - config_.repair_retry * 3 / 4, load_);
+    if (follows_epoch_in_repair(flows_, flow.stream.id(), now - config_.causal_patience)) {
+        // We ask for nothing, so this time shows neither that events are lost nor that we are slow.
+        repair.refresh_hole(now);
+        flow.backlog = {};
+        schedule(flow, now + config_.repair_retry);
+        return;
+    }
+    watch_backlog(now, flow);
     // A member that was on a bad link for long has many holes, and gives up all at once.
     while (give_up(now, flow)) {
         settle(now, flow);
@@ -118,6 +140,7 @@ MemberId Events::choose_source(Flow& flow) {
 void Events::request(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
     if (repair.source == kNobody || GV_MUTANT(no_repair)) return;
+    if (follows_epoch_in_repair(flows_, flow.stream.id(), now - config_.causal_patience)) return;
     // If we know the frontier of the source, we request nothing above it.
     const Repair::Claim* claim = repair.claim_of(repair.source);
     const bool is_bounded = claim != nullptr && claim->has(flow.stream.head());

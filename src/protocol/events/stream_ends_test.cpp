@@ -93,5 +93,55 @@ TEST(StreamEnds, the_next_stream_waits_for_the_rest_of_the_last_one) {
     EXPECT_EQ(f.delivered[0]->stream, kStream);
 }
 
+TEST(StreamEnds, a_backlog_of_several_epochs_keeps_its_order_although_it_cannot_all_wait) {
+    const wire::StreamId next{kPublisher, Epoch(2)};
+    const wire::StreamId last{kPublisher, Epoch(3)};
+    constexpr std::uint64_t kSlowCount = 4;
+    Fixture f(1);
+    f.hear(at(100s), kPublisher,
+           EventFrontier{false,
+                         {{kStream, EventSequence(1), EventSequence(kSlowCount)},
+                          {next, EventSequence(1), EventSequence(kCausalWaitingMax)},
+                          {last, EventSequence(1), EventSequence(1)}}});
+    // The first epoch takes longer than any patience. The others come as soon as they are
+    // requested.
+    for (Duration time = 10ms; time <= kSlowCount * 1s + 20ms; time += 10ms) {
+        const Instant now = at(100s) + time;
+        if (time % 1s == 0s)
+            f.hear(now, kPublisher, fragment(static_cast<std::uint64_t>(time / 1s)));
+        f.advance_to(now);
+        while (!f.sent.empty()) {
+            const auto requests = f.sent_of<EventRequest>();
+            f.sent.clear();
+            for (const auto& [to, request] : requests) {
+                if (request.stream == kStream) continue;
+                for (const EventRequest::Range& range : request.ranges)
+                    f.events->handle(now, to, fragment(range.first.value(), request.stream));
+            }
+            f.drain();
+        }
+    }
+    EXPECT_EQ(f.delivered.size(), kSlowCount + kCausalWaitingMax + 1);
+    EXPECT_TRUE(std::ranges::is_sorted(f.delivered, {}, &Event::stream));
+    EXPECT_EQ(f.events->causal().counters().displaced, 0U);
+    EXPECT_EQ(f.events->counters().pressure_told, 0U);
+}
+
+TEST(StreamEnds, an_epoch_that_nobody_sends_delays_the_repair_of_the_next_only_for_the_patience) {
+    Fixture f;
+    const wire::StreamId next{kPublisher, Epoch(2)};
+    const auto is_requested = [&] {
+        return std::ranges::any_of(f.sent_of<EventRequest>(),
+                                   [&](const auto& sent) { return sent.second.stream == next; });
+    };
+    f.hear(at(100s), MemberId(3), frontier(1, 1));
+    f.hear(at(100s), kPublisher, fragment(2, next));
+    f.advance_to(at(100s) + f.config.causal_patience - 1ms);
+    EXPECT_FALSE(is_requested());
+    f.advance_to(at(100s) + f.config.causal_patience + 2 * f.config.repair_retry);
+    EXPECT_TRUE(is_requested());
+    EXPECT_TRUE(f.gaps.empty());
+}
+
 }  // namespace
 }  // namespace grapevine::protocol::stream_ends_test
