@@ -268,6 +268,15 @@ TEST(Golden, events) {
     whole.payload.size = whole.total_bytes = 5;
     expect_section("event_whole", "event 1000 on deploy/web: hello", whole);
 
+    // Not by `expect_section`: a cut between the fragment and its age is a valid packet.
+    EventFragment aged = whole;
+    aged.age_ms = 70'000;
+    expect_golden("event_age", "event 1000 on deploy/web, and its age of 70 s", encode({aged}));
+    const Packet packet = decode(read_golden("event_age")).value().packet;
+    ASSERT_EQ(packet.size(), 1U);
+    EXPECT_TRUE(testing::same(packet[0], aged));
+    EXPECT_EQ(age_after(packet[0]), aged.age_ms);
+
     EventFragment last = whole;
     last.total_bytes = 2 * kFragmentBytesMax + 3;
     last.count = 3;
