@@ -95,6 +95,8 @@ private:
             if (json::object* const fields = *is_json ? item.if_object() : nullptr) {
                 (*fields)["cursor"] = passed.text(kPrintedStreamsMax);
                 fields->stable_erase("subscription");
+                // It holds only until a doubtful position, and positions are not printed.
+                fields->stable_erase("is_covered");
             }
             return show(event.kind, item);
         };
