@@ -65,7 +65,7 @@ class ConsulTest(unittest.TestCase):
         # With the most patient profile, a loaded machine causes no false deaths.
         return self.enterContext(Daemon(
             "--name", name, "--bind", f"{ADDRESSES[name]}:9471", "--profile", "wan", *overlay,
-            "--consul-bind", api, "--consul-anonymous", "publish"))
+            "--consul-bind", api, "--consul-anonymous", "publish", prefix=self.programs.prefix))
 
     def start_consul(self, name: str, api: str, *role: str) -> None:
         address, port = api.split(":")
