@@ -5,6 +5,7 @@ import os
 import random
 import resource
 import shlex
+import signal
 import unittest
 
 import pytest
@@ -16,6 +17,8 @@ from harness.waiting import SLOWNESS
 
 os.environ["PATH"] += ":/usr/sbin"
 os.environ["GRAPEVINE_BINARY"] = BINARY  # For the examples and benchmarks that tests start.
+# A job that a script starts with & ignores Ctrl-C, and so would the programs that tests interrupt.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 os.umask(0o022)  # The daemon refuses service files that other users can change.
 
 
