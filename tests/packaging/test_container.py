@@ -64,7 +64,7 @@ def engine(host: Namespace, hosts_file: str = "") -> Iterator[Callable[..., str]
             return True
 
         stack.callback(podman, "rm", "--all", "--force")
-        stack.callback(eventually, are_pods_removed, "the pods are removed")
+        stack.callback(lambda: eventually(are_pods_removed, "the pods are removed"))
         stack.callback(podman, "pod", "stop", "--all")
         yield podman
 
