@@ -141,6 +141,11 @@ void finish_crash(int /*signal_number*/) {
     }
     const int number = g_crash->signal_number;
     ::signal(number, SIG_DFL);
+    // The thread sanitizer blocks all signals in a handler, in spite of SA_NODEFER.
+    sigset_t blocked{};
+    ::sigemptyset(&blocked);
+    ::sigaddset(&blocked, number);
+    ::pthread_sigmask(SIG_UNBLOCK, &blocked, nullptr);
     ::raise(number);
     // The kernel ignores that signal for process 1 of a container. This is the code of a shell.
     ::_exit(128 + number);
