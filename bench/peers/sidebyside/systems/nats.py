@@ -20,7 +20,7 @@ CONNECT = b'CONNECT {"verbose":false,"pedantic":false,"protocol":1,"lang":"raw"}
 
 class Nats(System):
     name = "nats"
-    about = "full mesh of routes, its defaults"
+    about = "full mesh of routes, its defaults, but no system account"
     program = str(native.BUILT / "nats-server")
     package = "golang 1.26 or newer; the source comes from the Go module proxy"
     changes_are_logs = True
@@ -38,9 +38,16 @@ class Nats(System):
 
     def arguments(self, index):
         address = self.sandbox.address(index)
-        return [self._program, "-a", address, "-p", CLIENT_PORT, "--cluster_name", "bench",
-                "--cluster", f"nats://{address}:{ROUTE_PORT}",
-                "--routes", f"nats://{self.sandbox.address(0)}:{ROUTE_PORT}"]
+        # With a system account, each server sends the statistics of all its routes to all others
+        # every ten seconds. That would count as a cost of the events.
+        configuration = self.sandbox.member_folder(self.life, index) / "nats.conf"
+        configuration.write_text("no_system_account: true\n")
+        # Servers that start at once and know only the first one can miss each other.
+        routes = [f"nats://{self.sandbox.address(other)}:{ROUTE_PORT}"
+                  for other in range(max(index, 1))]
+        return [self._program, "-c", configuration, "-a", address, "-p", CLIENT_PORT,
+                "--cluster_name", "bench", "--cluster", f"nats://{address}:{ROUTE_PORT}",
+                "--routes", ",".join(routes)]
 
     def _connect(self, index, on_data, words=b""):
         """PINGs of the server are answered on every connection, or it closes it."""
