@@ -24,7 +24,6 @@ from sidebyside import measures, native
 RATES = (300, 10)
 PUBLISHER = 1  # Not the seed.
 COUNTER = native.BUILT / "allocations.so"
-FILL_BATCH = 100
 PERF_SECONDS = 60
 SAMPLE = re.compile(r"^ *(\d+) +(\d+\.\d+): +NR (\d+)", re.MULTILINE)
 
@@ -94,11 +93,14 @@ def count_calls(samples: str, windows: list[Window], publisher_pid: int,
 
 
 def fill_retention(system: Any) -> None:
-    """Publishes until each new event displaces an old one."""
-    for _ in range(0, system.retained_events_max, FILL_BATCH):
-        for _ in range(FILL_BATCH):
-            system.publish(PUBLISHER)
-        if not measures.wait_for_copies(system, FILL_BATCH * system.count, measures.LATE_SECONDS):
+    """Publishes until each new event displaces an old one.
+
+    One at a time: the log packs events that arrive together, and would then still have room.
+    """
+    for _ in range(system.retained_events_max):
+        system.publish(PUBLISHER)
+        if not system.reactor.run_until(lambda: system.deliveries.count >= system.count,
+                                        measures.LATE_SECONDS):
             raise Failed("events were lost while the retention was filled")
         system.deliveries.take()
 
