@@ -43,8 +43,11 @@ class Application:
             payload = f"{self.member.name} {len(self.accepted)}"
             with self.is_up:
                 answer = self.member.publish("load", payload)
-                assert not instances or self.count_instances() == instances, (
-                    f"the list of {self.member.name} has a gap; it runs {self.member.program}")
+                if instances:
+                    listed = self.member.ask_overlay("GET", "/services/web")
+                    assert len(listed.json.get("instances", [])) == instances, (
+                        f"the list of {self.member.name} has a gap; it runs {self.member.program}: "
+                        f"{listed.text}")
             assert answer.status == 202, answer.text
             self.accepted.append(payload)
 
