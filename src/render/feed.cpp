@@ -27,14 +27,6 @@ Request page_of_keys(const std::string& prefix, const std::string& after) {
     return request;
 }
 
-/// Whether it can mean that a young daemon is still learning. Handlers write their keys for each
-/// event, so with steady events the view would never be calm.
-bool is_news(const Change& change) {
-    if (change.kind != Kind::keys) return change.record_key.empty();
-    const json::value& row = change.after.is_null() ? change.before : change.after;
-    return !string_at(row, "key").starts_with(kHandlersPrefix);
-}
-
 }  // namespace
 
 void Feed::want(const Selections& reads) {
@@ -77,6 +69,7 @@ void Feed::begin_reading() {
     context_.view = {};
     problems_ = {};
     choices_.reset();
+    changed_keys_.clear();
     unread_ = {{"GET", ""}, {"GET", "/v1/info"}, {"GET", "/members"}};
     if (!services_.empty()) unread_.push_back({"GET", "/services"});
     for (const std::string& prefix : prefixes_) unread_.push_back(page_of_keys(prefix, ""));
@@ -231,6 +224,18 @@ bool Feed::misses_others() const {
     return expects_others_;
 }
 
+/// A young daemon learns each key once. Further changes of it are the writes of a running program
+/// or handler, with which the view would never be calm.
+void Feed::note_news(const Change& change) {
+    if (!change.record_key.empty()) return;
+    if (change.kind == Kind::keys) {
+        std::string key = string_at(change.after.is_null() ? change.before : change.after, "key");
+        if (changed_keys_.contains(key)) return;
+        if (changed_keys_.size() < kKeysReadMax) changed_keys_.insert(std::move(key));
+    }
+    news_at_ = context_.moment.now;
+}
+
 void Feed::settle() {
     Moment& moment = context_.moment;
     if (!is_confirmed_ && (!relies_on_daemon() || misses_others()) &&
@@ -254,6 +259,7 @@ std::vector<Change> Feed::advance() {
     if (moment.now >= lost_at_ + kLossSpan && !context_.view.is_isolated())
         context_.view.forget_lost();
     const std::size_t lost_before = context_.view.lost_count();
+    const bool was_settling = stage_ == Stage::settling;
     if (const auto stepped = step(); !stepped) {
         failure_ = stepped.error();
         context_.reports.raise(control::ConditionKind::render_waiting, "daemon", *failure_);
@@ -275,7 +281,10 @@ std::vector<Change> Feed::advance() {
     if (stage_ != Stage::settling) return {};
     // The daemon is back, and must not get a report that says to start it.
     context_.reports.clear(control::ConditionKind::render_waiting, "daemon");
-    if (std::ranges::any_of(changes, is_news)) news_at_ = moment.now;
+    // The rows of the reading itself are no changes.
+    if (was_settling) {
+        for (const Change& change : changes) note_news(change);
+    }
     settle();
     return {};
 }

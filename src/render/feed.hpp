@@ -10,9 +10,6 @@
 
 namespace grapevine::render {
 
-/// Of the keys in which handlers that run on one host share their turn and progress.
-inline constexpr std::string_view kHandlersPrefix = "render/handlers/";
-
 /// Keeps the view equal to what the daemon knows. It opens the event stream, reads all lists, and
 /// then applies the stream. After any error it begins again, without end.
 ///
@@ -53,6 +50,7 @@ private:
     Outcome<void> take(const Request& request, const json::value& answer);
     void take_members(const json::array& members);
     Outcome<void> follow();
+    void note_news(const Change& change);
     void settle();
     [[nodiscard]] bool misses_others() const;
     [[nodiscard]] bool relies_on_daemon() const { return wants_only_choices_ && prefixes_.empty(); }
@@ -79,6 +77,8 @@ private:
     Instant young_until_{};
     Instant lost_at_{};  ///< When the view last lost an instance with its host.
     Instant news_at_{};
+    /// Since the reading, until the view has settled. Beyond kKeysReadMax, each change is news.
+    std::set<std::string> changed_keys_;
     std::uint64_t services_hash_ = 0;  ///< Of the last reading; it covers their indexes.
     bool is_second_reading_ = false;
     bool is_confirmed_ = false;

@@ -23,7 +23,7 @@ Handler::Handler(Context& context, const HandlerSpec& spec, Feed& feed)
 }
 
 std::string Handler::key(std::string_view name) const {
-    return fmt::format("{}{}/{}", kHandlersPrefix, spec_.id, name);
+    return fmt::format("render/handlers/{}/{}", spec_.id, name);
 }
 
 void Handler::advance() {

@@ -353,6 +353,28 @@ TEST_F(Handling, the_progress_of_another_host_does_not_delay_files_after_a_resta
     EXPECT_EQ(host.text(), "ab");
 }
 
+TEST_F(Rendering, after_a_restart_only_the_first_change_of_a_key_delays_files) {
+    host.config.groups.push_back(
+        {.name = "other", .templates = {make_template("/b", "{{k.count}}", {"k", Kind::keys})}});
+    set_member("b");
+    put("busy", "");
+    start();
+    host.stop_daemon();
+    run(1s);
+    set_web("b");
+    host.start_daemon();
+    for (int round = 0; round < 10; ++round) {
+        put(fmt::format("new/{}", round), "");
+        run(500ms);
+    }
+    EXPECT_EQ(host.text(), "a");
+    for (int round = 0; round < 8; ++round) {
+        put("busy", to_json(round));
+        run(500ms);
+    }
+    EXPECT_EQ(host.text(), "ab");
+}
+
 TEST_F(Rendering, a_daemon_that_is_back_is_not_reported_while_the_view_settles) {
     start();
     host.stop_daemon();
