@@ -175,6 +175,25 @@ class Templates(RenderTest):
         render.process.send_signal(signal.SIGHUP)
         render.expect("out", "2!")
 
+    def test_sighup_keeps_a_working_template_instead_of_one_with_a_misspelt_tag(self):
+        self.put("typo", "1")
+        render = self.renderer(of_key("typo") + QUICK).start()
+        render.expect("out", "1")
+        render.write("render.toml", of_key("typo", text="{{valeu}}") + QUICK)
+        render.process.send_signal(signal.SIGHUP)
+        render.expect_in("log", "'valeu' is not known here (its previous definition stays")
+        self.put("typo", "2")
+        render.expect("out", "2")
+
+    def test_sighup_takes_a_file_that_already_had_a_misspelt_tag_in_an_unused_section(self):
+        unused = "{{^key}}{{valeu}}{{/key}}"
+        self.put("unused", "1")
+        render = self.renderer(of_key("unused", text="{{value}}" + unused) + QUICK).start()
+        render.expect("out", "1")
+        render.write("render.toml", of_key("unused", text="{{value}}!" + unused) + QUICK)
+        render.process.send_signal(signal.SIGHUP)
+        render.expect("out", "1!")
+
     def test_exec_restarts_its_program_and_kills_one_that_hangs(self):
         render = self.renderer(of_key("exec") + QUICK)
         script = f"cd {render.folder}; trap '' TERM; cat out >> seen; exec sleep 1000"

@@ -15,6 +15,7 @@
 #include "client/topic_pattern.hpp"
 #include "control/services.hpp"
 #include "render/limits.hpp"
+#include "render/model.hpp"
 #include "render/serf.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/process/process.hpp"
@@ -347,8 +348,9 @@ using FilesByPath = std::map<std::string, RenderFile>;
 class ConfigReader {
 public:
     /// `preferred`: the files that are not at fault if they conflict with another.
-    ConfigReader(FilesByPath& files, const std::set<std::string>& preferred)
-        : texts_(files), preferred_(preferred) {}
+    ConfigReader(FilesByPath& files, const FilesByPath& previous,
+                 const std::set<std::string>& preferred)
+        : texts_(files), previous_(previous), preferred_(preferred) {}
 
     /// `is_whole`: no file is left out, so a group without a template is a mistake.
     Outcome<render::Config> read(bool is_whole) {
@@ -431,8 +433,21 @@ private:
                     fmt::format("at most {} are possible", render::kHandlersMax));
     }
 
+    /// A wrong tag must not replace a definition that works, because its target would no longer
+    /// follow the lists. Without such a definition the file is used: the tag may stand in a section
+    /// that is never written.
+    void check_tags(Settings& from, const render::TemplateSpec& spec) {
+        const auto checked = render::check_tags(spec);
+        if (checked) return;
+        texts_.at(from.file()).has_wrong_tags = true;
+        const auto before = previous_.find(from.file());
+        if (before == previous_.end() || before->second.has_wrong_tags) return;
+        from.refuse(from.has("text") ? "text" : "source", checked.error());
+    }
+
     void add_template(Settings& from) {
         render::TemplateSpec spec = read_template(from, texts_.at(from.file()));
+        if (!failure_) check_tags(from, spec);
         reserve(from, "template", from.title());
         reserve(from, "target", spec.target.path);
         add_choices(from, spec.reads);
@@ -454,6 +469,7 @@ private:
     }
 
     FilesByPath& texts_;
+    const FilesByPath& previous_;
     const std::set<std::string>& preferred_;
     std::list<toml::table> files_;
     std::vector<Settings> groups_;  ///< In the order of the first of `config_.groups`.
@@ -508,7 +524,7 @@ RenderFiles read_good_files(const std::vector<std::string>& paths, const std::st
     }
     // Each round replaces or removes one file.
     for (;;) {
-        auto config = ConfigReader(read.used, preferred).read(problems.empty());
+        auto config = ConfigReader(read.used, previous, preferred).read(problems.empty());
         if (config) {
             read.config = *std::move(config);
             break;

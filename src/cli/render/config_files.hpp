@@ -14,6 +14,7 @@ namespace grapevine::cli {
 struct RenderFile {
     std::string text;
     std::map<std::string, std::string> templates;  ///< The texts of its `source`s, by path.
+    bool has_wrong_tags = false;                   ///< As `render::check_tags` finds them.
 };
 
 /// The configuration of a renderer, and where it comes from.
@@ -28,6 +29,7 @@ struct RenderFiles {
 ///
 /// A file with an error, in itself or in one of its templates, is among the problems. It is left
 /// out, or used as `previous` has it. Of two files that conflict, one that has not changed stays.
+/// A wrong tag is such an error only if the previous version of the file had none.
 /// Refuses only if there is nothing to read, or if the folder cannot be read.
 Outcome<RenderFiles> read_render_config(const std::filesystem::path& file,
                                         const std::map<std::string, RenderFile>& previous = {});
