@@ -33,10 +33,10 @@ constexpr std::size_t kConfigFileBytesMax = 1024 * 1024;
 /// The overlay of `grapevine agent --multicast`.
 constexpr std::string_view kLanOverlay = "lan";
 
-/// Variables of the command line, which the daemon may inherit.
-constexpr std::array<std::string_view, 7> kCommandLineVariables = {
-    "GRAPEVINE_URL", "GRAPEVINE_TOKEN",  "GRAPEVINE_TOKEN_FILE",  "GRAPEVINE_OVERLAY",
-    "GRAPEVINE_CA",  "GRAPEVINE_BINARY", "GRAPEVINE_SERVICE_HOST"};
+/// Variables of the command line and the libraries, which the daemon may inherit.
+constexpr std::array<std::string_view, 8> kCommandLineVariables = {
+    "GRAPEVINE_URL", "GRAPEVINE_TOKEN",  "GRAPEVINE_TOKEN_FILE",   "GRAPEVINE_OVERLAY",
+    "GRAPEVINE_CA",  "GRAPEVINE_BINARY", "GRAPEVINE_SERVICE_HOST", "GRAPEVINE_LISTS"};
 
 std::string variable(const ConfigSources& sources, const std::string& name) {
     const auto found = sources.environment.find(name);

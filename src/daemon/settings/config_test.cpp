@@ -164,6 +164,7 @@ TEST(Config, a_misspelled_variable_is_a_warning) {
     ConfigSources from = sources();
     from.environment["GRAPEVINE_LOG_LEVLE"] = "debug";
     from.environment["GRAPEVINE_URL"] = "http://127.0.0.1:1";
+    from.environment["GRAPEVINE_LISTS"] = "/tmp/lists";
     const Config config = good("", from);
     ASSERT_EQ(config.warnings.size(), 1U);
     EXPECT_EQ(config.warnings[0],
