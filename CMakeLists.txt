@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(grapevine VERSION 0.6.0 LANGUAGES CXX)
+project(grapevine VERSION 0.7.0 LANGUAGES CXX)
 
 option(GRAPEVINE_TESTS "Build unit tests and simulations" ON)
 option(GRAPEVINE_FUZZ "Build the libFuzzer targets (clang only)" OFF)
@@ -9,7 +9,6 @@ option(GRAPEVINE_BENCH "Build the micro benchmarks" OFF)
 option(GRAPEVINE_DEVELOPER "For the presets: -Werror, ccache, mold, and shorter builds" OFF)
 option(GRAPEVINE_ARCHIVES "Link Thrift, RE2, libyaml, libsodium and libnghttp2 statically" OFF)
 set(GRAPEVINE_WASM "" CACHE FILEPATH "lab.wasm of the preset wasm: the page then plays runs itself")
-set(GRAPEVINE_UNITY module CACHE STRING "Which sources compile together: module, folder or OFF")
 set(GRAPEVINE_SANITIZE "" CACHE STRING "As for -fsanitize=: address,undefined or thread")
 
 set(CMAKE_CXX_STANDARD 23)
@@ -21,9 +20,11 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
   set(CMAKE_BUILD_TYPE Release)
 endif()
+set(CMAKE_CXX_FLAGS_DEVELOP "-O0")  # cmake/GrapevineUnits.cmake names what is optimized.
 set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -g1")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+include(GrapevineUnits)
 include(GrapevineFlags)
 include(GrapevineModule)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "wasm32")
@@ -74,6 +75,7 @@ grapevine_prefer_archives(SODIUM)
 # Only headers, without a file for pkg-config.
 find_path(PROTOZERO_HEADERS protozero/pbf_reader.hpp REQUIRED)
 find_path(CLI11_HEADERS CLI/CLI.hpp REQUIRED)
+target_include_directories(gv_flags SYSTEM INTERFACE ${PROTOZERO_HEADERS} ${CLI11_HEADERS})
 find_package(Threads REQUIRED)
 enable_testing()
 if(GRAPEVINE_TESTS OR GRAPEVINE_MUTANTS)
@@ -97,51 +99,52 @@ grapevine_page()
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
 # tools/check_layers.py checks which module may include which.
 # No source in cli/commands includes CLI11, so only the other unit compiles that library.
-grapevine_module(cli UNOPTIMIZED APART commands LINKS gv_daemon gv_sim gv_render gv_containers)
-target_include_directories(gv_cli SYSTEM PUBLIC ${CLI11_HEADERS})
-grapevine_module(containers UNOPTIMIZED LINKS gv_control Boost::json)
-grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
+grapevine_module(cli TESTS shell APART commands LINKS gv_daemon gv_sim gv_render gv_containers
+                 gv_commit gv_scenarios)
+grapevine_module(containers TESTS shell LINKS gv_control Boost::json)
+grapevine_module(render TESTS machines LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
                  PkgConfig::YAML)
-grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
-                 gv_dns gv_xds gv_keeper gv_sim PkgConfig::TOMLPLUSPLUS)
-# For the programs only, so that no C++ waits for npm.
-target_link_libraries(gv_daemon INTERFACE
-  $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
+# Only the programs link the page, so that no library waits for npm.
+grapevine_module(daemon TESTS shell LINKS gv_overlay gv_api gv_client gv_runtime gv_sql gv_dns
+                 gv_xds gv_keeper gv_sim PkgConfig::TOMLPLUSPLUS
+                 $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
 grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_keeper
                  PkgConfig::TOMLPLUSPLUS)
-grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers OpenSSL::SSL
-                 OpenSSL::Crypto PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
-target_include_directories(gv_runtime SYSTEM PRIVATE ${PROTOZERO_HEADERS})
-target_compile_definitions(gv_runtime PUBLIC
+add_library(gv_asio INTERFACE)
+target_link_libraries(gv_asio INTERFACE Boost::headers)
+target_compile_definitions(gv_asio INTERFACE
   BOOST_ASIO_CUSTOM_HANDLER_TRACKING="runtime/asio_hooks.hpp")
-grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url
-                 PkgConfig::RE2)
-grapevine_module(overlay FUZZED LABELS simulated soak LINKS gv_protocol gv_gossiperl gv_crypto
+grapevine_module(runtime LABELS threads LINKS gv_base gv_asio OpenSSL::SSL OpenSSL::Crypto
+                 PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
+grapevine_module(api TESTS shell LINKS gv_control gv_client Boost::json Boost::url PkgConfig::RE2)
+grapevine_module(overlay TESTS sim LABELS simulated soak LINKS gv_protocol gv_gossiperl gv_crypto
                  gv_discovery gv_storage gv_control gv_service gv_admission)
-grapevine_module(admission FUZZED DECODER LINKS gv_control gv_crypto gv_storage)
-grapevine_module(gossiperl FUZZED LABELS simulated LINKS gv_wire gv_client)
-grapevine_module(client FUZZED LINKS gv_control gv_wire gv_crypto)
-grapevine_module(storage FUZZED LINKS gv_wire)
-grapevine_module(sql FUZZED LINKS gv_control PkgConfig::SQLITE)
-grapevine_module(xds FUZZED DECODER LINKS gv_dns)
-target_include_directories(gv_xds SYSTEM PUBLIC ${PROTOZERO_HEADERS})
-grapevine_module(dns FUZZED DECODER LINKS gv_control)
-grapevine_module(keeper LINKS gv_status Boost::json)
-grapevine_module(status FUZZED LINKS gv_service)
-grapevine_module(service FUZZED DECODER LINKS gv_control gv_crypto gv_storage)
-grapevine_module(control LINKS gv_base)
-grapevine_module(discovery LINKS gv_base)
-grapevine_module(protocol LABELS simulated soak LINKS gv_wire)
-grapevine_module(crypto FUZZED DECODER LINKS gv_base OpenSSL::Crypto PkgConfig::SODIUM)
-grapevine_module(wire FUZZED DECODER LINKS gv_base)
-grapevine_thrift(gv_wire wire/gossiperl/gossiperl.thrift)
-grapevine_module(base FUZZED DECODER LINKS fmt::fmt)
+grapevine_module(admission TESTS machines LINKS gv_control gv_crypto gv_storage)
+grapevine_module(gossiperl TESTS sim LABELS simulated LINKS gv_wire gv_client)
+grapevine_module(client TESTS machines LINKS gv_control gv_wire gv_crypto)
+grapevine_module(storage TESTS machines LINKS gv_wire)
+grapevine_module(sql TESTS machines LINKS gv_control PkgConfig::SQLITE)
+grapevine_module(xds TESTS machines LINKS gv_dns)
+grapevine_module(dns TESTS machines LINKS gv_control)
+grapevine_module(keeper TESTS machines LINKS gv_status Boost::json)
+grapevine_module(status TESTS machines LINKS gv_service)
+grapevine_module(service TESTS machines LINKS gv_control gv_crypto gv_storage)
+grapevine_module(control TESTS machines LINKS gv_base)
+grapevine_module(discovery TESTS machines LINKS gv_base)
+grapevine_module(protocol TESTS sim LABELS simulated soak LINKS gv_wire)
+grapevine_module(crypto TESTS machines LINKS gv_base OpenSSL::Crypto PkgConfig::SODIUM)
+grapevine_thrift(gv_wire_thrift wire/gossiperl/gossiperl.thrift)
+grapevine_module(wire TESTS machines LINKS gv_base gv_wire_thrift)
+grapevine_module(base TESTS machines LINKS fmt::fmt)
+grapevine_module(maelstrom IN tests LABELS soak LINKS gv_protocol gv_runtime Boost::json)
+grapevine_finish_modules()
 
 add_executable(grapevine src/cli/main.cpp)
 target_link_libraries(grapevine PRIVATE gv_cli)
+if(GRAPEVINE_ONE_LIBRARY)
+  grapevine_link_first(grapevine)
+endif()
 
-grapevine_module(maelstrom IN tests UNOPTIMIZED LABELS soak LINKS gv_protocol gv_runtime
-                 Boost::json)
 target_include_directories(gv_maelstrom PUBLIC tests)
 add_executable(grapevine-maelstrom tests/maelstrom/main.cpp)
 target_link_libraries(grapevine-maelstrom PRIVATE gv_maelstrom)

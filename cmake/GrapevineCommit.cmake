@@ -1,5 +1,5 @@
-# Defines grapevine::cli::source_commit() in a library of its own, so that a new commit compiles
-# one line and nothing else.
+# Defines grapevine::cli::source_commit() and build_name() in a library of its own, so that a new
+# commit compiles these lines and nothing else.
 function(grapevine_commit)
   set(commit "")
   if(EXISTS ${CMAKE_SOURCE_DIR}/.git)
@@ -12,6 +12,14 @@ function(grapevine_commit)
       set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${log})
     endif()
   endif()
+  set(build release)
+  if(GRAPEVINE_SANITIZE)
+    set(build sanitized)
+  elseif(CMAKE_BUILD_TYPE MATCHES "^(Develop|Debug)$")
+    set(build development)
+  elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+    set(build custom)
+  endif()
   set(made ${CMAKE_CURRENT_BINARY_DIR}/source_commit.cpp)
   file(CONFIGURE OUTPUT ${made} @ONLY CONTENT [[
 #include "cli/source_commit.hpp"
@@ -19,9 +27,12 @@ function(grapevine_commit)
 std::string_view grapevine::cli::source_commit() {
     return "@commit@";
 }
+
+std::string_view grapevine::cli::build_name() {
+    return "@build@";
+}
 ]])
   add_library(gv_commit STATIC ${made})
   target_link_libraries(gv_commit PUBLIC gv_flags)
-  target_link_libraries(gv_cli PUBLIC gv_commit)
 endfunction()
 grapevine_commit()

@@ -32,6 +32,5 @@ std::span<const ShippedScenario> shipped_scenarios() {
 ]])
   add_library(gv_scenarios STATIC ${made})
   target_link_libraries(gv_scenarios PUBLIC gv_flags)
-  target_link_libraries(gv_cli PUBLIC gv_scenarios)
 endfunction()
 grapevine_scenarios()

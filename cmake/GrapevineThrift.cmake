@@ -1,5 +1,11 @@
+if(GRAPEVINE_SANITIZE MATCHES undefined)
+  # libthrift stores any byte that it reads in an enum before it checks it. It does so inline, in
+  # the code that includes it.
+  set(GRAPEVINE_THRIFT_FLAGS -fno-sanitize=enum)
+endif()
+
 # grapevine_thrift(LIBRARY IDL): the code that thrift-compiler generates for the structs of IDL, a
-# file below src/, becomes part of LIBRARY, which alone can include it as
+# file below src/, becomes the object library LIBRARY, whose users include it as
 # "FOLDER/thrift/NAME_types.h", FOLDER being that of the IDL. The code is the generator's and not
 # ours: it is compiled without warnings, into the build folder.
 function(grapevine_thrift library idl)
@@ -20,16 +26,10 @@ function(grapevine_thrift library idl)
     DEPENDS ${CMAKE_SOURCE_DIR}/src/${idl}
     COMMENT "Thrift structs of ${idl}"
     VERBATIM)
-  add_library(${library}_thrift OBJECT ${out}/${name}_types.cpp ${out}/${name}_types.h)
-  target_link_libraries(${library}_thrift PRIVATE gv_flags PUBLIC PkgConfig::THRIFT)
-  target_compile_options(${library}_thrift PRIVATE -w)
-  target_include_directories(${library}_thrift SYSTEM INTERFACE ${root})
-  if(GRAPEVINE_SANITIZE MATCHES undefined)
-    # libthrift stores any byte that it reads in an enum before it checks it. It does so inline, in
-    # the code that includes it. Both options must come after those of gv_flags.
-    set_source_files_properties(${out}/${name}_types.cpp PROPERTIES
-      COMPILE_OPTIONS -fno-sanitize=enum)
-    target_compile_options(${library}_thrift INTERFACE -fno-sanitize=enum)
-  endif()
-  target_link_libraries(${library} PRIVATE ${library}_thrift)
+  add_library(${library} OBJECT ${out}/${name}_types.cpp ${out}/${name}_types.h)
+  target_link_libraries(${library} PRIVATE gv_flags PUBLIC PkgConfig::THRIFT)
+  target_compile_options(${library} PRIVATE -w)
+  target_include_directories(${library} SYSTEM INTERFACE ${root})
+  # An option of a source comes after those of gv_flags.
+  set_property(SOURCE ${out}/${name}_types.cpp PROPERTY COMPILE_OPTIONS ${GRAPEVINE_THRIFT_FLAGS})
 endfunction()

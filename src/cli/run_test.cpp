@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
+#include "cli/json.hpp"
 #include "cli/source_commit.hpp"
 #include "cli/testing.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -145,6 +146,8 @@ TEST(CommandLine, versions_and_topics_are_shown) {
     EXPECT_EQ(
         grapevine({"version"}).out,
         "grapevine " GRAPEVINE_VERSION + (commit.empty() ? "" : " (commit " + commit + ")") + "\n");
+    EXPECT_EQ(text_at(json_or_null(grapevine({"version", "--json"}).out), "build"), build_name());
+    EXPECT_EQ(grapevine({"version"}).err.contains(build_name()), build_name() != "release");
     EXPECT_EQ(grapevine({"--version"}).out, "grapevine " GRAPEVINE_VERSION "\n");
     EXPECT_NE(grapevine({"help", "exit-codes"}).out.find("  3  no daemon"), std::string::npos);
     EXPECT_EQ(grapevine({"help", "record", "set"}).out, grapevine({"record", "set", "-h"}).out);

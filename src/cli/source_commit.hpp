@@ -1,4 +1,4 @@
-// Which sources this program was built from. cmake/GrapevineCommit.cmake writes the definition.
+// How this program was built. cmake/GrapevineCommit.cmake writes the definitions.
 #pragma once
 
 #include <string_view>
@@ -7,5 +7,8 @@ namespace grapevine::cli {
 
 // The short name of the commit; empty if the sources were not a git clone.
 [[nodiscard]] std::string_view source_commit();
+
+// The kind of build: release, development, sanitized, or custom for a user's own flags.
+[[nodiscard]] std::string_view build_name();
 
 }  // namespace grapevine::cli

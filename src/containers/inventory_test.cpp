@@ -17,7 +17,7 @@ constexpr Duration kLinger = 15s;
 constexpr const char* kEarly = "1970-01-01T00:00:00.001Z";  ///< The tests begin in 1970.
 
 /// An inventory, and an engine that answers at once.
-struct Engine : testing::Test {
+struct Engine : ::testing::Test {
     void start(const std::string& id, int pid = 7, const std::string& name = "web") {
         running[id] =
             json_or_null(R"({"Id": ")" + id + R"(", "Name": "/)" + id +

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 constexpr Duration kLinger = 9s;
 
 /// A registrar, and a daemon that answers at once.
-struct Daemon : testing::Test {
+struct Daemon : ::testing::Test {
     struct Instance {
         std::string engine = "/engine";
         std::string status = "starting";

@@ -8,7 +8,7 @@
 namespace grapevine::runtime::log_test {
 namespace {
 
-class Log : public testing::Test {
+class Log : public ::testing::Test {
 protected:
     Log() {
         log::redirect([this](std::string_view line) { lines_.emplace_back(line); });

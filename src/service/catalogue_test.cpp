@@ -22,7 +22,7 @@ std::vector<control::ServiceHost> hosts_of(const Catalogue& catalogue) {
 }
 
 /// A catalogue and its clock.
-struct CatalogueTest : testing::Test {
+struct CatalogueTest : ::testing::Test {
     Catalogue catalogue{WallTime{1'000'000}};
     Instant now{1s};
     Stamp version{1};

@@ -27,7 +27,7 @@ control::ServiceCheck of_type(control::CheckType type) {
 }
 
 /// The checks of services, and a world in which each takes `duration` and has the result `verdict`.
-struct HealthTest : testing::Test {
+struct HealthTest : ::testing::Test {
     Health health{7};
     Instant now{1s};
     Status verdict = Status::passing;

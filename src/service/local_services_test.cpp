@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// The instances of one host, its disk and its clocks.
-struct LocalServicesTest : testing::Test {
+struct LocalServicesTest : ::testing::Test {
     std::map<std::string, std::map<std::string, Bytes>> disk;
     std::map<std::string, StoredInstance> old_rows;
     bool is_disk_full = false;

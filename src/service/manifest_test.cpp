@@ -9,7 +9,7 @@ namespace grapevine::service::manifest_test {
 namespace {
 
 /// The instances are signed by another member, so only a manifest can get them listed.
-struct Manifest : testing::Test {
+struct Manifest : ::testing::Test {
     crypto::Identity host = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{1});
     crypto::Identity other = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{2});
     Catalogue catalogue{WallTime{1'000'000'000}};

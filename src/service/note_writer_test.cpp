@@ -17,7 +17,7 @@ control::Condition condition(const std::string& text, const std::string& subject
     return {control::ConditionKind::template_failing, {.item = subject}, text, "correct it"};
 }
 
-struct NoteWriterTest : testing::Test {
+struct NoteWriterTest : ::testing::Test {
     Moment moment{{}, {kStartMs}};
     OverlayTime time{moment};
     LocalServices local{moment.now, ServiceStore("demo", {}), {}, 1};

@@ -9,7 +9,7 @@
 namespace grapevine::service::own_ports_test {
 namespace {
 
-struct OwnPortsTest : testing::Test {
+struct OwnPortsTest : ::testing::Test {
     OwnPorts ports;
     Instant now{};
     std::set<std::string> listeners;

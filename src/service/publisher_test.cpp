@@ -11,7 +11,7 @@ EntryName named(std::string id) {
     return {MemberId(1), EntryKind::instance, std::move(id)};
 }
 
-struct PublisherTest : testing::Test {
+struct PublisherTest : ::testing::Test {
     Publisher publisher;
     Instant now{1s};
     const Entries wanted{{named("db"), {1}}, {named("web"), {2}}};

@@ -18,7 +18,7 @@ constexpr MemberId kOther{2};
 constexpr MemberId kThird{3};
 
 /// Three living hosts. This one and the second have an instance of "web".
-struct Hosts : testing::Test {
+struct Hosts : ::testing::Test {
     Catalogue catalogue{WallTime{1'000'000}};
     Instant now{1s};
     Stamp version{1};

@@ -27,7 +27,7 @@ control::MemberView member_of(const crypto::Identity& identity) {
 }
 
 /// One daemon. Its disk answers when it is told to, and the map outlives it as on other members.
-struct RegistryTest : testing::Test {
+struct RegistryTest : ::testing::Test {
     crypto::Identity self = identity_of(1);
     Moment moment{{}, {1'000'000'000}};
     ServiceStore store{"demo", {.boot = "first"}};

@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 using Texts = std::vector<std::string>;
 
 /// Host 1 is ours and in zone fra, as is 2; 3 is in ams. "web" runs on 2 and 3.
-struct SelectorTest : testing::Test {
+struct SelectorTest : ::testing::Test {
     Catalogue catalogue{WallTime{1'000'000}};
     Selector selector{catalogue};
     Instant now{1s};

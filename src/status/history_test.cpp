@@ -13,7 +13,7 @@ using control::InstanceState;
 using Texts = std::vector<std::string>;
 
 /// The history of a daemon that watches host "a" with the instance "web".
-struct HistoryTest : testing::Test {
+struct HistoryTest : ::testing::Test {
     std::map<std::string, Bytes> disk;
     std::int64_t now_ms = 1'800'000'000'000;
     HostView host{

@@ -1,5 +1,6 @@
 # What tests share. Never linked into the program.
-add_library(gv_test_support STATIC checkout.cpp pooled.cpp seeds.cpp transcript.cpp)
+grapevine_unity(sources gv_test_support pooled.cpp seeds.cpp transcript.cpp)
+add_library(gv_test_support STATIC checkout.cpp ${sources})
 target_include_directories(gv_test_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(gv_test_support PUBLIC gv_flags GTest::gtest fmt::fmt)
 if(GRAPEVINE_TESTS)
@@ -8,5 +9,3 @@ if(GRAPEVINE_TESTS)
 endif()
 set_source_files_properties(checkout.cpp PROPERTIES COMPILE_DEFINITIONS
   GRAPEVINE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-target_compile_definitions(gv_test_support PRIVATE
-  $<$<CONFIG:Debug,Sanitize>:GRAPEVINE_FEWER_SEEDS>)

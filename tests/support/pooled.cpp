@@ -7,6 +7,8 @@
 #include <fmt/core.h>
 #include <numeric>
 
+#include "support/seeds.hpp"
+
 namespace grapevine::testing {
 namespace {
 
@@ -17,7 +19,8 @@ constexpr double kMarginDeviations = 3.719;
     fmt::print("pooled: {}\n", figures);
     if (holds) return ::testing::AssertionSuccess() << figures;
     std::string variables;
-    for (const char* name : {"GRAPEVINE_SOAK", "GRAPEVINE_SOAK_SEED", "GRAPEVINE_SEED"}) {
+    for (const char* name :
+         {"GRAPEVINE_SOAK", "GRAPEVINE_SOAK_SEED", "GRAPEVINE_SEED", "GRAPEVINE_FEWER_SEEDS"}) {
         if (const char* value = std::getenv(name)) variables += fmt::format("{}={} ", name, value);
     }
     const ::testing::TestInfo& test = *::testing::UnitTest::GetInstance()->current_test_info();
@@ -29,11 +32,7 @@ constexpr double kMarginDeviations = 3.719;
 }  // namespace
 
 bool has_fewer_seeds() {
-#ifdef GRAPEVINE_FEWER_SEEDS
-    return true;
-#else
-    return std::getenv("GRAPEVINE_SEED") != nullptr;
-#endif
+    return wants_fewer_seeds() || std::getenv("GRAPEVINE_SEED") != nullptr;
 }
 
 std::uint64_t allowed_count(std::uint64_t trials, double share) {

@@ -66,8 +66,8 @@ private:
     std::vector<double> values_;
 };
 
-/// Whether `for_each_seed` runs fewer seeds than a test asks for: in a replay of one seed, and in
-/// the presets asan, tsan and edit.
+/// Whether `for_each_seed` runs fewer seeds than a test asks for: in a replay of one seed, and
+/// with GRAPEVINE_FEWER_SEEDS=1.
 bool has_fewer_seeds();
 
 }  // namespace grapevine::testing

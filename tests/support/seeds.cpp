@@ -11,25 +11,16 @@ bool is_soak() {
     return soak != nullptr && std::string(soak) == "1";
 }
 
-namespace {
-
-/// A sanitizer looks at the code that runs, which is the same for every seed, and makes it ten
-/// times slower; and who edits does not want to wait. There a few seeds are enough: ./dev test
-/// runs all.
-std::uint64_t for_this_build(std::uint64_t count) {
-#ifdef GRAPEVINE_FEWER_SEEDS
-    return (count + 11) / 12;
-#else
-    return count;
-#endif
+bool wants_fewer_seeds() {
+    const char* fewer = std::getenv("GRAPEVINE_FEWER_SEEDS");
+    return fewer != nullptr && std::string(fewer) == "1";
 }
-
-}  // namespace
 
 void for_each_seed(std::uint64_t quick_count, const std::function<void(std::uint64_t)>& run) {
     const char* const fresh = std::getenv("GRAPEVINE_SOAK_SEED");
     std::uint64_t first = fresh != nullptr ? std::strtoull(fresh, nullptr, 10) : 1;
-    std::uint64_t last = first + (is_soak() ? 10 * quick_count : for_this_build(quick_count)) - 1;
+    const std::uint64_t count = wants_fewer_seeds() ? (quick_count + 11) / 12 : quick_count;
+    std::uint64_t last = first + (is_soak() ? 10 * quick_count : count) - 1;
     if (const char* only = std::getenv("GRAPEVINE_SEED")) {
         first = last = std::strtoull(only, nullptr, 10);
     }

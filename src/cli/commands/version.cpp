@@ -1,4 +1,5 @@
 #include <fmt/core.h>
+#include <ostream>
 
 #include "cli/command.hpp"
 #include "cli/source_commit.hpp"
@@ -17,7 +18,16 @@ struct Version : JsonCommand {
             version["commit"] = source_commit();
             line += fmt::format(" (commit {})", source_commit());
         }
-        return print(version, [&](auto&, auto&) { return line + "\n"; });
+        version["build"] = build_name();
+        GV_TRY_VOID(print(version, [&](auto&, auto&) { return line + "\n"; }));
+        // Scripts read the line above, so the build goes to standard error. A package has no such
+        // line, because cron mails whatever stands there.
+        if (!*is_json && build_name() != "release") {
+            console.err << fmt::format(
+                "this is a {} build; for measurements, use the packages of ./dev package\n",
+                build_name());
+        }
+        return {};
     }
 };
 

@@ -26,7 +26,7 @@ Message answer_of(const std::string& message, const std::string& status = "0") {
 }
 
 /// A server for one connection, and its client.
-struct Grpc : testing::Test {
+struct Grpc : ::testing::Test {
     Grpc()
         : listener(TcpListener::listen(loop, Endpoint::v4(127, 0, 0, 1, 0),
                                        [this](tcp::socket accepted, const Endpoint&) {

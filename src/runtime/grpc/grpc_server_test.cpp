@@ -55,7 +55,7 @@ struct Client {
             .value();
 };
 
-struct GrpcServing : testing::Test {
+struct GrpcServing : ::testing::Test {
     static constexpr std::size_t kHeldBytes = 2 * kGrpcMessageBytesMax;
 
     bool wait(Client& client, const std::function<bool()>& condition) {

@@ -11,7 +11,7 @@
 namespace grapevine::runtime::http_local_test {
 namespace {
 
-struct HttpLocal : testing::Test {
+struct HttpLocal : ::testing::Test {
     TemporaryDirectory folder = TemporaryDirectory::make("grapevine-socket").value();
     HttpSocket socket{folder.path() / "api.sock", ""};
 
@@ -35,6 +35,26 @@ TEST_F(HttpLocal, a_request_names_the_process_that_sent_it) {
     ASSERT_TRUE(answer.has_value()) << describe(answer.error());
     EXPECT_EQ(answer->body, fmt::format("{} {} {}", ::getpid(), ::geteuid(), ::getegid()));
     EXPECT_EQ(HttpClient().request("GET", server.url("/who"))->body, "0 0 0") << "not over TCP";
+}
+
+TEST_F(HttpLocal, a_stopping_server_answers_what_has_arrived_and_later_writes_fail) {
+    TestServer server;
+    ASSERT_TRUE(server.listen_locally(socket).has_value());
+    constexpr std::string_view kRequest = "HEAD /echo HTTP/1.1\r\nHost: x\r\n\r\n";
+    RawClient early(socket.path);
+    RawClient late(socket.path);
+    for (RawClient* client : {&early, &late}) {
+        client->send(kRequest);
+        ASSERT_TRUE(client->read_until("\r\n\r\n").starts_with("HTTP/1.1 200"));
+    }
+    std::optional<RawClient> in_backlog;
+    server.stop_accepting([&] {
+        early.send(kRequest);
+        in_backlog.emplace(socket.path).send(kRequest);
+    });
+    EXPECT_TRUE(early.read_to_the_end().starts_with("HTTP/1.1 503"));
+    EXPECT_TRUE(in_backlog->read_to_the_end().starts_with("HTTP/1.1 503"));
+    EXPECT_FALSE(late.send(kRequest));
 }
 
 TEST_F(HttpLocal, the_file_is_for_its_owner_and_a_group_that_was_named) {

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 namespace fs = std::filesystem;
 
 // A certificate that vouches for itself, for localhost and both loopback addresses.
-class TlsServer : public testing::Test {
+class TlsServer : public ::testing::Test {
 protected:
     TlsServer() { make_certificate("first"); }
 

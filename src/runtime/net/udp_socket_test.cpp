@@ -67,7 +67,7 @@ Endpoint closed_port(Loop& loop, std::string_view bind) {
     return Listener(loop, bind).socket->bound();
 }
 
-class UdpFamilies : public testing::TestWithParam<const char*> {};
+class UdpFamilies : public ::testing::TestWithParam<const char*> {};
 
 TEST_P(UdpFamilies, a_datagram_arrives_with_its_sender_and_can_be_answered) {
     Loop loop;

@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using enum control::MemberStatus;
 
-struct OfferTest : testing::Test, offer_testing::Reader {};
+struct OfferTest : ::testing::Test, offer_testing::Reader {};
 
 TEST_F(OfferTest, the_probes_that_decide_a_rank_run_only_during_a_suspicion) {
     add({2, 3});

@@ -20,7 +20,7 @@ std::vector<int> hosts_from(int first, std::size_t count) {
 }
 
 /// A program asks for "web" once a second.
-struct SlowProbesTest : testing::Test, offer_testing::Reader {
+struct SlowProbesTest : ::testing::Test, offer_testing::Reader {
     OverlayTime time{{{}, {1'000'000}}};
     SlowProbes slow{catalogue, selector};
     CallerWatch watch{catalogue, selector, slow, time};

@@ -12,7 +12,7 @@ using enum control::MemberStatus;
 using control::Asking;
 using Cause = Testimony::Cause;
 
-struct CallersTest : testing::Test, offer_testing::Reader {
+struct CallersTest : ::testing::Test, offer_testing::Reader {
     OverlayTime time{{{}, {1'000'000}}};
     SlowProbes slow{catalogue, selector};
     CallerWatch watch{catalogue, selector, slow, time};
@@ -189,7 +189,7 @@ TEST_F(CallersTest, a_lookup_with_too_many_or_too_long_tags_counts_as_one_withou
     EXPECT_TRUE(watch.testimonies().front().wish.tags.empty());
 }
 
-struct RenderedTest : testing::Test, offer_testing::Reader {
+struct RenderedTest : ::testing::Test, offer_testing::Reader {
     OverlayTime time{{{}, {1'000'000}}};
     std::optional<RenderedLists> lists{std::in_place, catalogue, time, std::vector<RenderedList>()};
     control::AttachedReader renderer{control::ReaderKind::renderer, "nginx", {"web"}, {}, "id"};
