@@ -13,7 +13,7 @@ changed=$(find web/src web/public web/*.json web/*.ts web/index.html examples/{r
     tools/build_page.sh tools/embed_page.mjs ${wasm:+"$wasm"} \
     -type f -newer "$folder/page_assets.S" -print -quit 2>/dev/null || echo nothing-was-built)
 [[ -n $changed || ! -f $folder/wasm || $(<"$folder/wasm") != "$wasm" ]] || exit 0
-tools/npm_packages.sh
+tools/npm_packages.sh build
 # The folder of assets is emptied by Vite itself.
 (cd web && GRAPEVINE_WASM=$wasm npx --no-install vite build --logLevel warn \
     ${wasm:+--config vite.wasm.config.ts} --outDir "$folder/dist" --emptyOutDir)

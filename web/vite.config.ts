@@ -1,4 +1,6 @@
-import { defineConfig } from "vitest/config";
+import { defineConfig } from "vite";
+// Only the types of Vitest are imported, because the page is built without it.
+import type {} from "vitest/config";
 
 // The daemon serves the page below /ui/, and a proxy may put a path before that, so all links are relative.
 // Its policy forbids inline scripts and styles. For `npm run dev`, GRAPEVINE_URL names the daemon that answers /v1.

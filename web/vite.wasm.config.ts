@@ -1,7 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import type { Plugin } from "vite";
-import { defineConfig, mergeConfig } from "vitest/config";
+import { defineConfig, mergeConfig, type Plugin } from "vite";
 import page from "./vite.config.ts";
 
 /** The Debian packages whose code is in lab.wasm or the manual. The licences of Boost and LLVM ask for no notice there. */
