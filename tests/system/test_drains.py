@@ -15,6 +15,8 @@ import signal
 import socket
 import subprocess
 
+import pytest
+
 from harness.agents import all_see
 from harness.claims import check, skip
 from harness.daemons import BINARY, OK, SLOW_DEATHS, end_with_parent, environment, run
@@ -63,6 +65,7 @@ def two_servers(**options):
         yield overlay, one, two
 
 
+@pytest.mark.smoke
 def test_a_drain_ends_when_the_readers_on_other_hosts_have_let_go():
     with two_servers() as (overlay, one, two):
         renderer(overlay, two)
@@ -235,8 +238,9 @@ def test_the_stop_of_the_only_instance_waits_for_no_reader() -> None:
         await_renderer(one)
         process.send_signal(signal.SIGSTOP)
         answer = json.loads(one.ok("service", "stop", "web-81", "--json"))
-        check(answer == {"name": "web", "is_confirmed": False, "readers": []},
-              "the stop succeeds, and claims no confirmation", answer)
+        check(answer == {"name": "web", "is_confirmed": True, "is_wait_skipped": True,
+                         "readers": []},
+              "the stop succeeds, and says that it has not waited", answer)
         program.end()
         runner = spawn(overlay, one, "service", "run", "web", "--port", 81, "--", "sleep", 600,
                        stderr=subprocess.PIPE)

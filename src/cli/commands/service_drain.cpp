@@ -88,9 +88,11 @@ struct ServiceStop : OverlayCommand {
         const auto own = remote.get("/local-services/" + percent_encoded(meant));
         const std::string name = own ? text_at(value_at(*own, "service"), "name") : "";
         if (own && has_no_usable_instance(connection, console, name)) {
-            return print(
-                json::object{{"name", name}, {"is_confirmed", false}, {"readers", json::array()}},
-                unawaited_page);
+            return print(json::object{{"name", name},
+                                      {"is_confirmed", true},
+                                      {"is_wait_skipped", true},
+                                      {"readers", json::array()}},
+                         unawaited_page);
         }
         const json::value answer =
             GV_TRY(await_readers(connection, console, meant, {.is_drain = true}, wait_ms));

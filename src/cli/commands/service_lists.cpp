@@ -84,13 +84,19 @@ struct ServiceShow : OverlayCommand {
         for (const std::string& tag : *tags) add_query(path, "tag", tag);
         if (*is_near) add_query(path, "near", "1");
         if (!policy->empty()) add_query(path, "policy", *policy);
-        return print(
-            GV_TRY(remote.get(path)), [this](const json::value& answer, const Paint& paint) {
-                const json::value state =
-                    status_or_null(remote, "/status" + service_path(*name), console);
-                const std::string table = instances_table(explained_rows(answer, state), paint);
-                return policy_lines(answer) + table + try_service(remote, *name, answer, state);
-            });
+        const json::value listed = GV_TRY(remote.get(path));
+        std::string trial;
+        GV_TRY_VOID(print(listed, [&](const json::value& answer, const Paint& paint) {
+            const json::value state =
+                status_or_null(remote, "/status" + service_path(*name), console);
+            const std::string table = instances_table(explained_rows(answer, state), paint);
+            trial = try_service(remote, *name, answer, state);
+            return policy_lines(answer) + table;
+        }));
+        // Scripts read the rows of the table from a pipe.
+        console.out.flush();
+        (console.is_out_terminal ? console.out : console.err) << trial;
+        return {};
     }
 
 private:
