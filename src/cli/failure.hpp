@@ -31,6 +31,8 @@ struct Failure {
     std::string to_sign{};
     std::string draft{};
     std::string problem{};  ///< The kind of the daemon's problem document, if it sent one.
+    /// The request was sent, and the daemon has not said whether it had an effect.
+    bool is_in_doubt = false;
 
     /// The daemon is of a release that lacks what was asked for.
     [[nodiscard]] bool is_unknown_route() const {

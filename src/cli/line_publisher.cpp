@@ -105,17 +105,19 @@ Attempt<void> LinePublisher::post(std::string_view path, ByteView body, std::siz
     constexpr std::chrono::milliseconds kLinesPause(200);
     const auto end = std::chrono::steady_clock::now() + kLinesPatience;
     for (;; std::this_thread::sleep_for(kLinesPause)) {
-        // A request that fails does not show whether it was sent, so a harmless one goes first.
+        // A proxy's error does not show whether it has passed a request on, so a harmless one goes
+        // first.
         auto answer = remote_.get("/v1/health");
         bool may_pass = published_ > 0;
         if (answer) {
             GV_TRY(remote_.overlay());
             answer = remote_.send_bytes("POST", path, as_text(body), "application/octet-stream");
             if (answer) break;
-            const std::string& problem = answer.error().problem;
-            if (problem.empty()) in_doubt_ = count;
-            may_pass =
-                problem.ends_with(":busy") || (may_pass && problem.ends_with(":unavailable"));
+            const Failure& failure = answer.error();
+            if (failure.is_in_doubt) in_doubt_ = count;
+            const bool is_away = failure.problem.ends_with(":unavailable") ||
+                                 (failure.code == ExitCode::unreachable && !failure.is_in_doubt);
+            may_pass = failure.problem.ends_with(":busy") || (may_pass && is_away);
         }
         if (!may_pass || std::chrono::steady_clock::now() >= end)
             return std::unexpected(answer.error());

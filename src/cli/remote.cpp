@@ -100,6 +100,8 @@ Failure failure_of(unsigned status, std::string_view body, std::string_view toke
     failure.to_sign = text_at(document, "to_sign");
     failure.draft = text_at(document, "draft");
     failure.problem = text_at(document, "type");
+    // A moment later the connection would have been refused, so commands treat both alike.
+    if (value_at(document, "is_stopping") == true) failure.code = ExitCode::unreachable;
     if (!document.is_object() && (status == 502 || status == 503)) {
         return {ExitCode::unreachable,
                 fmt::format("a proxy answered {} instead of the daemon", status),
@@ -362,10 +364,12 @@ Attempt<runtime::HttpResponse> Remote::checked(const Exchange& exchange) {
 Attempt<json::value> Remote::send_bytes(std::string_view method, std::string_view path,
                                         std::string_view body, std::string_view content_type) {
     const std::string url = GV_TRY(url_of(path));
-    const auto response = GV_TRY(checked([&] {
-        return runtime::HttpClient(options_).request(
-            method, url, headers("application/json", content_type), body);
-    }));
+    runtime::HttpClient client(options_);
+    auto answer = checked([&] {
+        return client.request(method, url, headers("application/json", content_type), body);
+    });
+    if (!answer) answer.error().is_in_doubt = client.was_sent() && answer.error().problem.empty();
+    const auto response = GV_TRY(std::move(answer));
     if (response.body.empty()) return json::value(nullptr);
     boost::system::error_code error;
     json::value value = json::parse(response.body, error);

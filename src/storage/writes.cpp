@@ -198,6 +198,13 @@ void Writes::await_disk(Reply done) {
     when_written(std::move(done));
 }
 
+bool Writes::has_waiting_replies() const {
+    return std::ranges::any_of(waiting_, [](const auto& waiting) {
+        const auto wanted = waiting.lock();
+        return wanted && wanted->done;
+    });
+}
+
 void Writes::refuse_waiting(const Refusal& refusal) {
     for (const auto& waiting : std::exchange(waiting_, {})) {
         const auto wanted = waiting.lock();

@@ -106,6 +106,8 @@ public:
 
     /// Whether all flushed writes outside the map are on the disk.
     [[nodiscard]] bool is_confirmed() const { return unconfirmed_.empty(); }
+    /// Whether the answer to a user's change waits for the disk.
+    [[nodiscard]] bool has_waiting_replies() const;
     /// Why the last write failed, if it did.
     [[nodiscard]] const std::optional<Refusal>& failure() const { return failure_; }
     [[nodiscard]] std::uint64_t dropped() const { return dropped_; }

@@ -2,9 +2,14 @@
 
 import struct
 import subprocess
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 from harness.agents import Follower, agents, all_see, cluster
+from harness.claims import SOAK
 from harness.daemons import BINARY, NO_DEATHS, environment
 from harness.waiting import PATIENCE, eventually
 from renderers import Renderer
@@ -27,6 +32,7 @@ class Batches(unittest.TestCase):
         self.addCleanup(follower.close)
         return follower
 
+    @pytest.mark.smoke
     def test_a_batch_is_published_whole_or_not_at_all(self):
         one, two = self.pair()
         rights = {"scopes": ["publish"], "topics": ["t"]}
@@ -54,6 +60,7 @@ class Batches(unittest.TestCase):
         self.assertEqual([(run["sequence"], run["count"], "channel" in run) for run in runs],
                          [(1, 1, False), (1, 2, True), (2, 1, False)])
 
+    @pytest.mark.smoke
     def test_lines_are_published_as_people_save_them(self):
         one, two = self.pair()
         follower = self.follow(two, "from=oldest")
@@ -64,6 +71,7 @@ class Batches(unittest.TestCase):
         eventually(lambda: "d" in follower.payloads())
         self.assertEqual(follower.payloads(), ["a", "", "b", "c", "d"])
 
+    @pytest.mark.smoke
     def test_lines_wait_while_the_daemon_restarts(self):
         one, two = self.pair()
         follower = self.follow(two, "from=oldest")
@@ -79,6 +87,40 @@ class Batches(unittest.TestCase):
         self.assertEqual(command.wait(PATIENCE), 0)
         eventually(lambda: "b" in follower.payloads())
         self.assertEqual(follower.payloads(), ["a", "b"])
+
+    @pytest.mark.soak
+    def test_clean_restarts_under_a_flow_of_lines_lose_and_double_none(self):
+        one, two = self.pair()
+        follower = self.follow(two, "from=oldest")
+        command = self.enterContext(subprocess.Popen(
+            [BINARY, "publish", "--lines", "t"], stdin=subprocess.PIPE, bufsize=0,
+            env=environment(GRAPEVINE_STATE=str(one.state))))
+        written, is_done = [], threading.Event()
+
+        def write():
+            while not is_done.wait(0.001):
+                written.append(str(len(written)))
+                command.stdin.write(f"{written[-1]}\n".encode())
+
+        def await_next_line():
+            count = len(written)
+            eventually(lambda: len(follower.payloads()) > count or command.poll() is not None)
+            self.assertIsNone(command.poll())
+
+        with ThreadPoolExecutor() as pool:
+            writing = pool.submit(write)
+            try:
+                for _ in range(50 if SOAK else 5):
+                    await_next_line()
+                    one.stop()
+                    one.start()
+            finally:
+                is_done.set()
+            writing.result()
+        command.stdin.close()
+        self.assertEqual(command.wait(PATIENCE), 0)
+        eventually(lambda: written[-1] in follower.payloads())
+        self.assertEqual(follower.payloads(), written)
 
     def test_a_flood_larger_than_the_log_loses_nothing_and_runs_no_other_handler(self):
         one, two = self.pair()

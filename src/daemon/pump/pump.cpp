@@ -223,7 +223,7 @@ void Pump::leave(std::function<void()> done) {
         const Instant now = loop_.now();
         overlay_->node(now)->events(now)->hand_over(now);
         drain();
-        return overlay_->node().events().is_handed_over();
+        return overlay_->node().events().is_handed_over() && !writes_->has_waiting_replies();
     };
     const auto is_told = [this] {
         return overlay_->node().rumors().hot_count() == 0 ||

@@ -34,11 +34,13 @@ bool give_lines(std::string& text, HttpClient::OnLine& on_line) {
 Outcome<HttpResponse> HttpClient::request(std::string_view method, std::string_view url,
                                           const HttpHeaders& headers, std::string_view body,
                                           OnLine on_line) {
+    was_sent_ = false;
     HttpExchange wanted{.url = GV_TRY(HttpUrl::parse(url)),
                         .method = std::string(method),
                         .headers = headers,
                         .body = body,
-                        .options = options_};
+                        .options = options_,
+                        .on_sent = [this] { was_sent_ = true; }};
     if (options_.socket.empty()) wanted.to = GV_TRY(resolve_now(wanted.url.host_and_port()));
     if (on_line) {
         wanted.on_body = [&on_line](std::string& text) { return give_lines(text, on_line); };

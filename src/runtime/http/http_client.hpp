@@ -62,8 +62,12 @@ public:
         return request("POST", url, headers, body, std::move(on_line));
     }
 
+    /// Whether the last request was written whole. If not, the server cannot have acted on it.
+    [[nodiscard]] bool was_sent() const { return was_sent_; }
+
 private:
     HttpClientOptions options_;
+    bool was_sent_ = false;
 };
 
 /// From now on, the requests of this thread end with a refusal as soon as `stop` is requested. So

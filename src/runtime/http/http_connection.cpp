@@ -38,6 +38,15 @@ bool may_have_body(unsigned status) {
     return status >= 200 && status != 204 && status != 304;
 }
 
+// The type is that of the API's own 503, after which released clients repeat their request.
+HttpResponse stopping_response() {
+    return {503,
+            {{"content-type", "application/problem+json"}, {"retry-after", "1"}},
+            R"({"type":"urn:grapevine:problem:unavailable","title":"Service Unavailable",)"
+            R"("status":503,"detail":"the daemon is shutting down",)"
+            R"("cure":"send the request again when it has started","is_stopping":true})"};
+}
+
 class ConnectionResponder final : public Responder {
 public:
     explicit ConnectionResponder(std::shared_ptr<HttpConnection> connection)
@@ -85,7 +94,7 @@ void HttpConnection::start() {
         }
         // The first request must arrive soon; later ones may take longer.
         self->await_request();
-        if (self->phase_ == Phase::idle) {
+        if (self->phase_ == Phase::idle && !self->server_->is_stopping) {
             self->enter(Phase::idle, self->admission_ == Admission::full
                                          ? self->server_->options.header_timeout
                                          : kReservedPatience);
@@ -116,8 +125,19 @@ void HttpConnection::close_now() {
     server_->remove(self);
 }
 
-void HttpConnection::close_if_idle() {
-    if (phase_ == Phase::idle) close_now();
+// A connection that we closed now could have an unread request, whose client would not learn that
+// it had no effect. In the other phases, the answer closes the connection, or `await_request`
+// follows.
+void HttpConnection::on_server_stopping() {
+    if (phase_ != Phase::idle && phase_ != Phase::header && phase_ != Phase::body) return;
+    if (origin_.process) {
+        // From now on the client's writes fail. We read what it has written, and then the end.
+        error_code failure;
+        transport_->socket().shutdown(asio::socket_base::shutdown_receive, failure);
+        if (failure) close_now();
+    } else if (phase_ == Phase::idle) {
+        enter(Phase::idle, HttpServer::kStopGrace);
+    }
 }
 
 bool HttpConnection::is_answering() const {
@@ -166,7 +186,6 @@ void HttpConnection::on_timer() {
 // -- Reading -------------------------------------------------------------------------------------
 
 void HttpConnection::await_request() {
-    if (server_->is_stopping) return linger();
     parser_.emplace();
     parser_->header_limit(static_cast<std::uint32_t>(server_->options.header_bytes_max));
     parser_->body_limit(server_->options.body_bytes_max);
@@ -175,10 +194,12 @@ void HttpConnection::await_request() {
         enter(Phase::idle, server_->options.idle_timeout);
         if (is_keep_alive_) idle_place_ = server_->idle.insert(server_->idle.end(), this);
         release_buffers();
-        return read();
+        read();
+    } else {
+        enter(Phase::header, server_->options.header_timeout);
+        feed();
     }
-    enter(Phase::header, server_->options.header_timeout);
-    feed();
+    if (server_->is_stopping) on_server_stopping();
 }
 
 std::string_view HttpConnection::unparsed() const {
@@ -361,6 +382,7 @@ void HttpConnection::dispatch() {
     // An upgrade needs the request again.
     if (!is_upgrade) parser_.reset();
     release_buffers();
+    if (server_->is_stopping) return reply(stopping_response());
     // RFC 9110, section 9.3.7: this only asks whether the server answers.
     if (request.method == "OPTIONS" && request.path == "*") return reply({});
     server_->handler(std::move(request), std::make_shared<ConnectionResponder>(shared_from_this()));

@@ -40,7 +40,7 @@ public:
 
     void start();
     void close_now() override;
-    void close_if_idle() override;
+    void on_server_stopping() override;
     [[nodiscard]] bool is_answering() const override;
 
     // For the responder.

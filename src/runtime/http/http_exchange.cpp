@@ -191,6 +191,7 @@ private:
 
     void on_written(const error_code& failure, std::size_t count) {
         written_ += count;
+        if (written_ == request_.size() && wanted_.on_sent) wanted_.on_sent();
         // A server that refuses early may stop reading; its answer is still useful.
         const bool is_unwanted =
             failure == asio::error::broken_pipe || failure == asio::error::connection_reset;

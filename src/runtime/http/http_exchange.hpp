@@ -46,7 +46,8 @@ struct HttpExchange {
     std::string server_name{};  ///< For SNI and the certificate. Empty: the host of the URL.
     std::function<void(std::unique_ptr<Transport>)> on_open{};
     Handshake handshake = Handshake::whole;
-    bool accepts_url_host = false;  ///< The certificate may have that instead of `server_name`.
+    bool accepts_url_host = false;    ///< The certificate may have that instead of `server_name`.
+    std::function<void()> on_sent{};  ///< Called when the kernel has taken the whole request.
 };
 
 /// Calls `done` once, never from within the call, and not at all if the loop ends before. Returns a

@@ -174,15 +174,28 @@ Outcome<void> LocalListener::open(const HttpSocket& socket) {
 void LocalListener::accept() {
     if (!is_open()) return;
     acceptor_.async_accept([self = shared_from_this()](error_code failure, Socket socket) {
+        if (!failure) self->deliver(std::move(socket));
         if (!self->is_open()) return;
         if (failure) return self->retry_.arm(self->loop_.now() + kAcceptPause);
-        const LocalPeer peer = peer_of(socket.native_handle());
-        self->on_accepted_(std::move(socket), peer);
         self->accept();
     });
 }
 
+void LocalListener::deliver(Socket socket) {
+    const LocalPeer peer = peer_of(socket.native_handle());
+    if (is_delivering_) on_accepted_(std::move(socket), peer);
+}
+
+void LocalListener::accept_rest_and_close() {
+    if (!is_open()) return;
+    ::shutdown(acceptor_.native_handle(), SHUT_RD);  // The kernel refuses further connections.
+    accept_backlog(acceptor_, [this](Socket socket) { deliver(std::move(socket)); });
+    close();
+    is_delivering_ = true;  // Asio may have accepted a connection whose completion has not run yet.
+}
+
 void LocalListener::close() {
+    is_delivering_ = false;
     if (!is_open()) return;
     struct stat now{};
     const bool is_ours = ::lstat(path_.c_str(), &now) == 0 && now.st_dev == file_.st_dev &&

@@ -29,6 +29,9 @@ public:
     static Outcome<std::shared_ptr<LocalListener>> listen(Loop& loop, const HttpSocket& socket,
                                                           Accepted on_accepted);
 
+    /// Stops listening, but `on_accepted` still gets the connections that clients have made. Call
+    /// `close` before that callback becomes invalid.
+    void accept_rest_and_close();
     void close();
     [[nodiscard]] bool is_open() const { return acceptor_.is_open(); }
 
@@ -36,11 +39,13 @@ private:
     LocalListener(Loop& loop, Accepted on_accepted);
     Outcome<void> open(const HttpSocket& socket);
     void accept();
+    void deliver(Socket socket);
 
     Loop& loop_;
     Accepted on_accepted_;
     boost::asio::local::stream_protocol::acceptor acceptor_;
     Timer retry_;
+    bool is_delivering_ = true;
     std::filesystem::path path_;
     struct stat file_{};  ///< Of our socket: another daemon may have replaced it.
 };

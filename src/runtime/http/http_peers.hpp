@@ -23,8 +23,8 @@ public:
     virtual ~HttpPeer() = default;
     /// Closes the connection at once and removes it from the list of the server. May be repeated.
     virtual void close_now() = 0;
-    /// As `close_now`, if no request is being handled.
-    virtual void close_if_idle() = 0;
+    /// Begins to end the connection, as `HttpServer::stop_accepting` describes.
+    virtual void on_server_stopping() = 0;
     /// A request is being handled, or its answer sent.
     [[nodiscard]] virtual bool is_answering() const = 0;
     /// The user who connected over the Unix socket; empty over TCP.
@@ -48,6 +48,7 @@ struct HttpServerShared {
         std::erase(reserved, peer);
         if (peers.erase(peer) == 0) return;
         counters.connections_open = peers.size();
+        if (peers.empty() && on_empty) loop.post(std::exchange(on_empty, nullptr));
         if (!peer->user()) return;
         const auto count = count_by_user.find(*peer->user());
         if (--count->second == 0) count_by_user.erase(count);
@@ -80,6 +81,7 @@ struct HttpServerShared {
     std::size_t held_bytes = 0;
     SharedBodies shared_bodies{loop};
     bool is_stopping = false;
+    Loop::Task on_empty;  ///< See `HttpServer::when_closed`.
 
 private:
     /// Closes the connection that has been idle for longest: of this user, if there is one.

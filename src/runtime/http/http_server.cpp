@@ -67,14 +67,17 @@ struct HttpServer::State {
 
     void stop_accepting() {
         shared->is_stopping = true;
-        for (const auto& listener : listeners) listener->close();
-        if (local) local->close();
+        for (const auto& listener : listeners) listener->accept_rest_and_close();
+        if (local) local->accept_rest_and_close();
         const std::vector<std::shared_ptr<HttpPeer>> all(shared->peers.begin(),
                                                          shared->peers.end());
-        for (const auto& peer : all) peer->close_if_idle();
+        for (const auto& peer : all) peer->on_server_stopping();
     }
 
     void close() {
+        shared->on_empty = nullptr;
+        for (const auto& listener : listeners) listener->close();
+        if (local) local->close();
         stop_accepting();
         std::vector<std::shared_ptr<HttpPeer>> all(shared->peers.begin(), shared->peers.end());
         all.insert(all.end(), shared->reserved.begin(), shared->reserved.end());
@@ -133,6 +136,12 @@ Outcome<void> HttpServer::reload_tls() {
 
 void HttpServer::stop_accepting() {
     state_->stop_accepting();
+}
+
+void HttpServer::when_closed(Loop::Task done) {
+    HttpServerShared& shared = *state_->shared;
+    if (shared.peers.empty()) return shared.loop.post(std::move(done));
+    shared.on_empty = std::move(done);
 }
 
 }  // namespace grapevine::runtime

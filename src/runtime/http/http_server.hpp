@@ -186,8 +186,17 @@ public:
     /// stay.
     Outcome<void> reload_tls();
 
-    /// Accepts no new connections. Idle ones close; active ones finish their request.
+    /// How long a stopping server keeps an idle TCP connection. That is time enough for a busy
+    /// client's next request, and adds little to a restart.
+    static constexpr Duration kStopGrace = std::chrono::milliseconds(200);
+
+    /// Accepts no new connections, and ends the others so that clients know what became of each
+    /// request. Those that the handler has are finished. Any other request that arrives whole gets
+    /// 503, and the handler never sees it. Over a Unix socket, later writes of the client fail. TCP
+    /// cannot refuse writes, so an idle connection stays open for kStopGrace.
     void stop_accepting();
+    /// Calls `done` from the loop when no connection is open, unless the server has ended before.
+    void when_closed(Loop::Task done);
 
 private:
     struct State;

@@ -260,6 +260,26 @@ TEST(HttpServer, it_stops_accepting_but_finishes_what_is_at_work) {
     ASSERT_FALSE(refused.has_value());
 }
 
+TEST(HttpServer, a_request_in_the_backlog_of_a_stopping_server_gets_503) {
+    TestServer server;
+    std::optional<RawClient> client;
+    server.stop_accepting([&, bound = server.bound()] {
+        client.emplace(bound).send("GET /echo HTTP/1.1\r\nHost: x\r\n\r\n");
+    });
+    const std::string answer = client->read_to_the_end();
+    EXPECT_TRUE(answer.starts_with("HTTP/1.1 503")) << answer;
+    EXPECT_TRUE(contains(answer, "connection: close"));
+}
+
+TEST(HttpServer, an_unread_request_on_a_kept_connection_gets_503_at_the_stop) {
+    TestServer server;
+    RawClient client(server.bound());
+    client.send("HEAD /echo HTTP/1.1\r\nHost: x\r\n\r\n");
+    ASSERT_TRUE(client.read_until("\r\n\r\n").starts_with("HTTP/1.1 200"));
+    server.stop_accepting([&] { client.send("GET /echo HTTP/1.1\r\nHost: x\r\n\r\n"); });
+    EXPECT_TRUE(client.read_to_the_end().starts_with("HTTP/1.1 503"));
+}
+
 TEST(HttpServer, its_end_is_heard_by_streams_and_survived_by_responders) {
     TestServer server;
     RawClient stream_client(server.bound());

@@ -96,8 +96,9 @@ public:
     void drop_streams() {
         on_loop<bool>([this] { return streams_.clear(), true; });
     }
-    void stop_accepting() {
-        on_loop<bool>([this] { return server_->stop_accepting(), true; });
+    /// `before` runs in the same turn of the loop, so the server has not read what it sends.
+    void stop_accepting(const std::function<void()>& before = [] {}) {
+        on_loop<bool>([&] { return before(), server_->stop_accepting(), true; });
     }
     void destroy_server() {
         on_loop<bool>([this] { return server_.reset(), true; });
@@ -215,12 +216,13 @@ public:
             0);
     }
 
-    void send(std::string_view text) {
+    bool send(std::string_view text) {
         while (!text.empty()) {
             const ssize_t count = ::send(socket_.value(), text.data(), text.size(), MSG_NOSIGNAL);
-            if (count < 0) return;  // The server may have closed already.
+            if (count < 0) return false;  // The server may have closed already.
             text.remove_prefix(static_cast<std::size_t>(count));
         }
+        return true;
     }
     void end_sending() { ::shutdown(socket_.value(), SHUT_WR); }
 

@@ -233,7 +233,7 @@ public:
         server_->remove(self);
     }
 
-    void close_if_idle() override {
+    void on_server_stopping() override {
         if (!is_open()) return;
         if (on_closed_) server_->loop.post(std::exchange(on_closed_, nullptr));
         was_cut_ = true;

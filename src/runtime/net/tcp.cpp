@@ -99,20 +99,32 @@ error_code TcpListener::open(const Endpoint& bind, bool may_come_later) {
 void TcpListener::accept() {
     if (!is_open()) return;
     acceptor_.async_accept([self = shared_from_this()](error_code failure, tcp::socket socket) {
+        if (!failure) self->deliver(std::move(socket));
         if (!self->is_open()) return;
         if (failure) return self->retry_.arm(self->loop_.now() + kAcceptPause);
-        const tcp::endpoint remote = socket.remote_endpoint(failure);
-        if (!failure) {  // Otherwise the client has closed the connection already.
-            socket.set_option(tcp::no_delay(true), failure);
-            const auto peer =
-                from_socket_address(remote.data(), static_cast<socklen_t>(remote.size()));
-            self->on_accepted_(std::move(socket), peer.value_or(Endpoint()));
-        }
         self->accept();
     });
 }
 
+void TcpListener::deliver(tcp::socket socket) {
+    if (!is_delivering_) return;
+    error_code failure;
+    const tcp::endpoint remote = socket.remote_endpoint(failure);
+    if (failure) return;  // The client has closed the connection already.
+    socket.set_option(tcp::no_delay(true), failure);
+    const auto peer = from_socket_address(remote.data(), static_cast<socklen_t>(remote.size()));
+    on_accepted_(std::move(socket), peer.value_or(Endpoint()));
+}
+
+void TcpListener::accept_rest_and_close() {
+    if (!is_open()) return;
+    accept_backlog(acceptor_, [this](tcp::socket socket) { deliver(std::move(socket)); });
+    close();
+    is_delivering_ = true;  // Asio may have accepted a connection whose completion has not run yet.
+}
+
 void TcpListener::close() {
+    is_delivering_ = false;
     error_code ignored;
     // Asio's `close` would leave the socket in epoll while another process has it too.
     FileDescriptor(acceptor_.release(ignored)).reset();

@@ -28,6 +28,17 @@ void open_for_half_handshake(boost::asio::ip::tcp::socket& socket, const Endpoin
 /// while nothing is sent. Otherwise one whose machine was switched off stays open for hours.
 [[nodiscard]] bool end_when_silent(int socket, std::chrono::seconds silence);
 
+/// Passes the connections that wait in the kernel to `deliver`. Closing the acceptor would reset
+/// them, although their clients may have sent a request.
+void accept_backlog(auto& acceptor, auto deliver) {
+    boost::system::error_code failure;
+    acceptor.non_blocking(true, failure);
+    for (int count = 0; !failure && count <= kListenBacklog; ++count) {
+        auto socket = acceptor.accept(failure);
+        if (!failure) deliver(std::move(socket));
+    }
+}
+
 /// Accepts connections until `close`. The caller keeps the pointer.
 class TcpListener : public std::enable_shared_from_this<TcpListener> {
 public:
@@ -43,6 +54,9 @@ public:
     static Outcome<std::shared_ptr<TcpListener>> adopt(Loop& loop, FileDescriptor socket,
                                                        const Endpoint& bound, Accepted on_accepted);
 
+    /// Stops listening, but `on_accepted` still gets the connections that clients have made. Call
+    /// `close` before that callback becomes invalid.
+    void accept_rest_and_close();
     void close();
     [[nodiscard]] int descriptor() { return acceptor_.native_handle(); }
     [[nodiscard]] bool is_open() const { return acceptor_.is_open(); }
@@ -53,11 +67,13 @@ private:
     TcpListener(Loop& loop, Accepted on_accepted);
     boost::system::error_code open(const Endpoint& bind, bool may_come_later);
     void accept();
+    void deliver(boost::asio::ip::tcp::socket socket);
 
     Loop& loop_;
     Accepted on_accepted_;
     boost::asio::ip::tcp::acceptor acceptor_;
     Timer retry_;
+    bool is_delivering_ = true;
     Endpoint bound_;
 };
 
