@@ -18,6 +18,17 @@ need_packages() {
     fi
 }
 
+# need_dev_packages SECTION...: these, and what the preset dev needs. A folder that is configured
+# keeps its compiler, so a system without clang 19 is asked for it only once.
+need_dev_packages() {
+    if is_dev_configured; then
+        need_packages build "$@"
+    elif ! (need_packages build clang "$@"); then
+        say "trying with g++ instead of clang 19; that build takes longer"
+        need_packages build gcc "$@"
+    fi
+}
+
 need_debian_packages() {
     local groups group name names installed missing=()
     mapfile -t groups < <(packages_of "$@" | cut -d' ' -f1 | sort -u)
@@ -84,7 +95,7 @@ install_debian_packages() {
 
 # Not Debian: looks for each thing itself, and names what is not there.
 need_commands_and_headers() {
-    local package probe missing=() headers=''
+    local package probe compiler missing=() headers=''
     while read -r package probe; do
         case $probe in
             -) ;;
@@ -93,8 +104,8 @@ need_commands_and_headers() {
             *) command -v "$probe" >/dev/null || missing+=("$probe (Debian: $package)") ;;
         esac
     done < <(packages_of "$@")
-    if command -v g++ >/dev/null; then
-        mapfile -t -O "${#missing[@]}" missing < <(g++ -E -P -x c++ - <<<"$headers")
+    if compiler=$(command -v g++ || command -v clang++-19); then
+        mapfile -t -O "${#missing[@]}" missing < <("$compiler" -E -P -x c++ - <<<"$headers")
     else
         missing+=("and then run this again, to see which headers are missing")
     fi

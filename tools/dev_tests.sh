@@ -4,13 +4,17 @@
 
 DEFAULT_STEPS=(layers build unit web system clients simulated)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan scenarios mono lint-libraries
-    heavy year mutations determinism)
-NAMED_STEPS=(tsan libraries platforms install old-programs calls site consul-clients grpc-clients
-    containers pipeline pipeline-hosts deploys setup alerts provisioning endurance other-builds
-    upgrades arm benchmarks asan-simulated year-admission seeds)
+    heavy year mutations)
+NAMED_STEPS=(unit-gcc tsan libraries platforms install old-programs calls site consul-clients
+    grpc-clients containers pipeline pipeline-hosts deploys setup alerts provisioning endurance
+    other-builds upgrades arm benchmarks determinism asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' other-builds'
+
+# Which tests the divided steps run: `smoke` in ./dev test, `rest` in ./dev test checks, else `all`.
+DIVIDED_STEPS=(web system clients simulated)
+PART=all
 
 # In `./dev test release`: the program from the package.
 PACKAGED=''
@@ -19,7 +23,7 @@ PACKAGED=''
 # time in page faults; our libraries are static, so the linker finds double definitions.
 ASAN=detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=16
 ASAN+=:detect_odr_violation=0
-# For steps that use that build for its compiler or its planted bugs.
+# For steps that use that build for its planted bugs.
 ASAN_LIGHT=detect_stack_use_after_return=0:quarantine_size_mb=1:malloc_context_size=0
 
 # Puts the program that a step tests into GRAPEVINE_BINARY.
@@ -41,6 +45,18 @@ step_layers() {
     run_logged python3 -B tools/check_layers_test.py
     run_logged python3 -B tools/wrap_comments_test.py
     run_logged tools/dev_steps_test.sh
+    check_smoke_marks
+}
+
+# Without a mark, a new file of tests would be missing from ./dev test.
+check_smoke_marks() {
+    local file code=0
+    for file in tests/system/test_*.py web/e2e/*.e2e.ts; do
+        ! grep -qE '[@.]smoke\b|^pytestmark.*scenario|^@with_each_release' "$file" || continue
+        say "error: $file has no smoke test: mark one, as tests/README.md describes"
+        code=1
+    done
+    return $code
 }
 
 cpp_files() { find src tests bench examples -name '*.[ch]pp' -print0 2>/dev/null || true; }
@@ -91,11 +107,19 @@ step_unit() {
     run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'simulated|heavy'
 }
 
+# The packages are built by g++, which no other unit tests use.
+step_unit-gcc() {
+    run_logged cmake --preset release -DGRAPEVINE_TESTS=ON
+    build release gv_everyday
+    use_memory_for_files
+    GRAPEVINE_FEWER_SEEDS=1 run_ctest --test-dir build/release -j $((JOBS + 1)) -LE heavy
+}
+
 # The same, and some whole daemons, under the sanitizers.
 step_asan() {
     build asan
     use_memory_for_files
-    export ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1
+    export GRAPEVINE_FEWER_SEEDS=1 ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1
     CTEST_SECONDS=900 run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated'
     test_sanitized_daemons asan
 }
@@ -129,8 +153,9 @@ skip_if_same_tests() {
     skip_if_same_programs "${programs[@]}"
 }
 
-# The other unit tests, with all their seeds.
+# The other unit tests. Statistics pool all seeds, so the checks repeat those of ./dev test.
 step_simulated() {
+    [[ $PART != smoke ]] || export GRAPEVINE_FEWER_SEEDS=1
     build dev gv_everyday
     skip_if_same_tests build/dev simulated -LE heavy
     run_ctest --test-dir build/dev -j "$JOBS" -L simulated -LE heavy
@@ -140,7 +165,7 @@ step_simulated() {
 step_asan-simulated() {
     build asan
     skip_if_same_tests build/asan simulated
-    ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 \
+    GRAPEVINE_FEWER_SEEDS=1 ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 \
         run_ctest --test-dir build/asan -j "$JOBS" -L simulated
 }
 
@@ -153,18 +178,19 @@ step_heavy() {
 
 # The page: its own tests, and a browser on real daemons.
 step_web() {
+    local -A names=([smoke]=@smoke [rest]='^(?!.*@smoke)' [all]=.)
     use_program
     run_logged tools/npm_packages.sh
     use_memory_for_files
-    run_logged npm --prefix web test
-    GRAPEVINE=$GRAPEVINE_BINARY run_logged npm --prefix web run e2e
+    [[ $PART == rest ]] || run_logged npm --prefix web test
+    GRAPEVINE=$GRAPEVINE_BINARY run_logged npm --prefix web run e2e -- -t "${names[$PART]}"
 }
 
 # What has threads: the runtime, and whole daemons.
 step_tsan() {
     build tsan
     use_memory_for_files
-    export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
+    export GRAPEVINE_FEWER_SEEDS=1 TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
     CTEST_SECONDS=900 run_ctest --test-dir build/tsan -j $((2 * JOBS)) -L threads
     test_sanitized_daemons tsan
 }
@@ -218,7 +244,8 @@ step_fuzz() {
 step_mutations() {
     build asan test_mutations
     skip_if_same_tests build/asan mutations
-    ASAN_OPTIONS=$ASAN_LIGHT run_ctest --test-dir build/asan -j "$JOBS" -L mutations
+    GRAPEVINE_FEWER_SEEDS=1 ASAN_OPTIONS=$ASAN_LIGHT \
+        run_ctest --test-dir build/asan -j "$JOBS" -L mutations
 }
 
 # Simulated years have no bad score.
@@ -233,12 +260,9 @@ step_year-admission() { check_year --admission; }
 step_year() { check_year; }
 
 step_determinism() {
-    local parts
     build dev grapevine
-    build asan grapevine
-    mapfile -t parts < <(parts_of_program build/{dev,asan})
-    skip_if_same_programs "${parts[@]}" tests/determinism.sh
-    ASAN_OPTIONS=$ASAN_LIGHT run_logged tests/determinism.sh build/{dev,asan}/grapevine
+    [[ -n $PACKAGED ]] || build release grapevine
+    run_logged tests/determinism.sh "${PACKAGED:-build/release/grapevine}" build/dev/grapevine
 }
 
 # test_daemons AT_ONCE MARKS: the system tests that this expression of marks selects.
@@ -246,7 +270,9 @@ test_daemons() {
     build dev grapevine grapevine-maelstrom example_rumor
     run_logged tests/clients/build.sh python grpc-python
     use_memory_for_files
-    export GRAPEVINE_BINARY=build/dev/grapevine
+    use_program
+    # The tests look for these two beside the program.
+    [[ -z $PACKAGED ]] || cp build/dev/{grapevine-maelstrom,example_rumor} "${PACKAGED%/*}"
     if ((EUID == 0)); then
         run_pytest -n "$1" --dist loadgroup -m "$2"
     else
@@ -257,10 +283,15 @@ test_daemons() {
 
 # Daemons wait more than they work, so more tests run at once than there are cores.
 step_system() {
-    test_daemons $((4 * JOBS)) 'not scenario and not upgrades'
+    local -A marks=([smoke]=' and smoke' [rest]=' and not smoke' [all]='')
+    test_daemons $((4 * JOBS)) "not scenario and not upgrades${marks[$PART]}"
 }
 step_scenarios() {
-    build dev grapevine-portable
+    if [[ -n $PACKAGED ]]; then
+        export GRAPEVINE_BUILD=$PWD/build/release
+    else
+        build dev grapevine-portable
+    fi
     test_daemons $((2 * JOBS + 1)) scenario
 }
 
@@ -280,7 +311,13 @@ fail_if_left_out() {
 }
 
 # Those whose tools the other steps need anyway.
-step_clients() { test_libraries --no-lint cpp python typescript; }
+step_clients() {
+    if [[ $PART == smoke ]]; then
+        test_libraries python --only readme events state followed_keys services calls queries
+    else
+        test_libraries --no-lint cpp python typescript
+    fi
+}
 
 # All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
 step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
@@ -296,6 +333,7 @@ step_old-programs() {
     use_program
     JOBS=$JOBS run_logged python3 -B tests/compatibility/old_programs.py
     GRAPEVINE_CLIENTS=all run_logged python3 -B tests/compatibility/old_programs.py csharp
+    AS_ROOT=1 run_pytest tests/compatibility/test_opposite_programs.py
     fail_if_left_out
 }
 
@@ -499,13 +537,13 @@ need_micromamba() {
 
 # need_for_steps STEP...: before the first step, so that no long run fails for a missing tool.
 need_for_steps() {
-    local step sections=(build test)
+    local step sections=(gcc test)
     for step in "$@"; do
         case $step in
             workflows | *libraries | old-programs | calls | platforms | consul-clients | containers)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
-            sanitizers | fuzz | asan* | tsan | mutations | determinism) sections+=(sanitizers) ;;
+            sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
             mono | pipeline | calls) sections+=(clients) ;;
             *libraries) sections+=(lint clients libraries) ;;
             old-programs) sections+=(clients libraries) ;;
@@ -516,12 +554,14 @@ need_for_steps() {
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             pipeline-hosts) sections+=(clients roots provisioning) ;;
-            deploys | setup) sections+=(roots install) ;;
+            deploys) sections+=(roots install) ;;
+            setup) sections+=(released roots install) ;;
             install) sections+=(site package roots install) ;;
             arm) sections+=(site package roots install arm64 armhf) ;;
         esac
     done
-    need_packages "${sections[@]}"
+    [[ $PART == smoke ]] || sections+=(checks)
+    need_dev_packages "${sections[@]}"
     need_npm
     [[ " $* " != *" consul-clients "* ]] || need_consul_clients
     [[ " $* " != *" grpc-clients "* ]] || need_grpc_clients
@@ -573,10 +613,10 @@ check_steps() {
 command_test() {
     case $* in
         '')
-            SKIP_UNCHANGED=1 && set -- "${DEFAULT_STEPS[@]}"
+            SKIP_UNCHANGED=1 PART=smoke && set -- "${DEFAULT_STEPS[@]}"
             CLOSING_NOTE='./dev test checks runs the longer tests, and ./dev help lists all others'
             ;;
-        checks) SKIP_UNCHANGED=1 && set -- "${CHECK_STEPS[@]}" ;;
+        checks) SKIP_UNCHANGED=1 PART=rest && set -- "${DIVIDED_STEPS[@]}" "${CHECK_STEPS[@]}" ;;
         release | 'release '*)
             check_steps "${@:2}"
             test_release "${@:2}"

@@ -3,6 +3,8 @@
 import contextlib
 import sqlite3
 
+import pytest
+
 from days import check_absences, days, put
 from harness.claims import check
 from harness.daemons import BINARY
@@ -18,6 +20,7 @@ def wait_for_end(host, name):
     eventually(lambda: name not in host.run("status")[1], f"{name} ends")
 
 
+@pytest.mark.smoke
 def test_late_and_absent_hosts_erase_nothing():
     check_absences(BINARY)
 

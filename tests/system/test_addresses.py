@@ -6,6 +6,8 @@ import subprocess
 import sys
 import time
 
+import pytest
+
 from harness.agents import KEY
 from harness.networks import Namespace, Network, NetworkTest
 from harness.waiting import PATIENCE, becomes
@@ -35,6 +37,7 @@ class Addresses(NetworkTest):
         code, out, err = daemon.run("subscribe", "t", "--from", "oldest", "--count", count)
         self.assertEqual((code, len(out.splitlines())), (0, count), err)
 
+    @pytest.mark.smoke
     def test_first_addresses_that_lead_nowhere(self):
         daemons, sides = [], [self.add(Network), self.add(Network)]
         for number in range(1, 6):

@@ -15,6 +15,8 @@ import tempfile
 import threading
 import unittest
 
+import pytest
+
 from harness.agents import KEY, Agent, all_see
 from harness.daemons import CHECKOUT, SLOW_DEATHS, end_with_parent, environment, run
 from harness.waiting import PATIENCE, eventually
@@ -31,6 +33,7 @@ def promtool(test, *words, text=""):
 
 
 class Rules(unittest.TestCase):
+    @pytest.mark.smoke
     def test_each_rule_fires_for_its_fault_and_none_for_a_drain_or_a_deploy(self):
         tests = RULES.with_name("rules_test.yml")
         promtool(self, "test", "rules", tests)
@@ -49,6 +52,7 @@ class MetricsToken(unittest.TestCase):
             "--overlay", "demo", "--key", KEY, "--bind", "127.0.0.1:0", "--http-metrics", "token",
             "--http-metrics-token-file", self.file))
 
+    @pytest.mark.smoke
     def test_it_opens_the_metrics_and_targets_of_each_daemon_and_nothing_else(self):
         for daemon in (self.start(), self.start()):
             opened = {}
@@ -104,6 +108,7 @@ class Answering(Webhook):
 
 
 class Delivery(unittest.TestCase):
+    @pytest.mark.smoke
     def test_only_a_success_of_the_post_is_a_delivery(self):
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Answering))
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()

@@ -63,6 +63,7 @@ def answered(connections, seconds):
 
 
 class Answers(Members):
+    @pytest.mark.smoke
     def test_sql_answers_about_all_members_on_each_of_them(self):
         for number, daemon in enumerate(self.all):
             daemon.ok("record", "set", "load", str(number + 0.5))
@@ -120,6 +121,7 @@ class Answers(Members):
             self.two.ok("query", "version", "--filter", "name=one", "--timeout", "50s")
         self.assertLess(len(answered(connections, 0)), len(connections))
 
+    @pytest.mark.smoke
     def test_an_aggregate_follows_a_change_on_another_member(self):
         self.two.ok("aggregate", "set", "load", "--function", "sum", "--key", "load")
         follower = subprocess.Popen(

@@ -7,6 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
+import pytest
+
 from harness.daemons import (BINARY, FAILED, NOT_FOUND, UNREACHABLE, USAGE, Daemon, environment,
                              run, taken_port)
 from harness.waiting import PATIENCE
@@ -35,12 +37,14 @@ class BadInput(unittest.TestCase):
         for text in texts:
             self.assertIn(text, err)
 
+    @pytest.mark.smoke
     def test_unknown_command(self):
         self.assert_says(run("mebmers"), USAGE, "did you mean members?")
 
     def test_unknown_flag(self):
         self.assert_says(run("agent", "--http-bnid", "x"), USAGE, "did you mean --http-bind?")
 
+    @pytest.mark.smoke
     def test_unknown_key(self):
         self.assert_says(self.agent(text="[http]\nbnid = 1\n"), FAILED,
                          "grapevine.toml:2:1: http.bnid", "did you mean bind?")

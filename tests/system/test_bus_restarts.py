@@ -5,6 +5,8 @@ import os
 import signal
 import unittest
 
+import pytest
+
 from harness.agents import KEY, Agent, Follower, all_see
 from harness.daemons import NO_DEATHS, free_port
 from harness.waiting import eventually
@@ -93,6 +95,7 @@ class Restarts(unittest.TestCase):
         self.assertEqual((len(jobs), sorted(payloads(*workers))), (JOBS, jobs))
         self.assertEqual(reasons(*workers, *watchers), {"events"})
 
+    @pytest.mark.smoke
     def test_a_handler_runs_for_a_job_that_no_daemon_has_any_more(self):
         for number in (signal.SIGTERM, signal.SIGKILL):
             one, two = self.group(2)
@@ -123,6 +126,7 @@ class Restarts(unittest.TestCase):
         follower = Follower(one, "topic=job&from=oldest")
         self.assertEqual(self.story(follower, "after"), ["before", "after"])
 
+    @pytest.mark.smoke
     def test_a_clean_stop_hands_large_events_over_and_a_crash_gives_one_notice(self):
         one, two = self.group(2)
         follower = Follower(two, "topic=job")

@@ -6,6 +6,8 @@ import ssl
 import subprocess
 from unittest import mock
 
+import pytest
+
 from checked import ProbeTest
 from harness.waiting import eventually
 
@@ -58,6 +60,7 @@ class Certificates(ProbeTest):
         self.register("shop", target=target, headers={"Host": host}, **more)
         return self.result("shop")
 
+    @pytest.mark.smoke
     def test_the_header_host_names_the_server(self) -> None:
         url = self.serve()
         self.assertEqual(self.verify(url)[0], "passing")

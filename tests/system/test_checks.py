@@ -7,6 +7,8 @@ import socket
 import subprocess
 import unittest
 
+import pytest
+
 from checked import ANSWERS, DEMANDS, ChecksTest, basic, root_token, send
 from harness.daemons import NO_DEATHS, Daemon
 from harness.waiting import PATIENCE, eventually
@@ -14,6 +16,7 @@ from harness.waiting import PATIENCE, eventually
 
 class LikeCurl(ChecksTest):
     @unittest.skipUnless(shutil.which("curl"), "needs curl")
+    @pytest.mark.smoke
     def test_the_http_check_and_curl_get_the_same_status_or_both_fail(self):
         self.start()
         urls = {name: f"http://{self.host}/{name}" for name in ANSWERS}
@@ -45,6 +48,7 @@ class LikeCurl(ChecksTest):
 
 
 class Scripts(ChecksTest):
+    @pytest.mark.smoke
     def test_a_run_ends_with_its_group_and_shows_standard_error(self):
         self.write("db", 'type = "script"\ncommand = ["sh", "-c", "sleep 600 & echo $! >&2"]')
         self.start()

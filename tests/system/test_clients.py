@@ -178,6 +178,7 @@ class Clients(Case):
                             f"{name} lost an instance that always worked: {self.log(name)}")
 
     @unittest.skipUnless(WITH_ALL, "only ./dev test consul-clients fetches Traefik")
+    @pytest.mark.smoke
     def test_traefik_takes_weights_from_the_label_of_the_guide(self):
         one = self.start("one", "--consul-bind", bind=f"{ONE}:9471")
         label, = re.findall(r"`(traefik\S+weight)`",
@@ -193,6 +194,7 @@ class Clients(Case):
             ["curl", "--silent", "--noproxy", "*", *["127.0.0.1:8000"] * 20], text=True,
             capture_output=True, check=False).stdout.count("canary"), 2)
 
+    @pytest.mark.smoke
     def test_other_hosts_get_less(self):
         one = self.start("one", "--dns-bind", f"{ONE}:0", "--dns-networks", f"{TWO}/32",
                          "--consul-bind", f"{ONE}:0")

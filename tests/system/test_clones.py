@@ -7,6 +7,8 @@ import os
 import shutil
 import signal
 
+import pytest
+
 from harness import clocks
 from harness.agents import Follower, all_see, end
 from harness.claims import check
@@ -46,6 +48,7 @@ def check_events_arrive(publishers, reader):
     follower.close()
 
 
+@pytest.mark.smoke
 def test_a_clone_takes_a_new_identity_and_both_work():
     with Overlay() as overlay:
         seed, original = overlay.add("seed"), overlay.add("original")

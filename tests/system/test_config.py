@@ -51,6 +51,7 @@ class Config(unittest.TestCase):
     def all_run(self, epoch):
         return all(self.config(daemon)["running"] == epoch for daemon in self.daemons)
 
+    @pytest.mark.smoke
     def test_is_tried_taken_over_kept_and_taken_back(self):
         self.make(NO_DEATHS)
         code, _, err = self.propose("retention_age=1")

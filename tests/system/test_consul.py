@@ -73,6 +73,7 @@ class Services(Base):
         self.assertEqual(self.get("agent/version")["HumanVersion"],
                          self.get("agent/self")["Config"]["Version"])
 
+    @pytest.mark.smoke
     def test_a_registration_shows_on_every_route(self):
         odd = '<b>"\\ü'
         self.register("web", ID="web/1", Port=80, Tags=[odd], Meta={odd: odd},
@@ -109,6 +110,7 @@ class Services(Base):
         self.register("cron")
         self.assertNotIn("_service_maintenance:cron", self.get("agent/checks"))
 
+    @pytest.mark.smoke
     def test_reports_and_maintenance_decide_the_status(self):
         self.register("job", Check={"TTL": "1h"})
         for path, body, health, status in (
@@ -132,6 +134,7 @@ class Services(Base):
         self.assertNotIn("_check", self.one.ok("service", "drain"))
         becomes(lambda: "check of the host is critical: full" in self.one.run("status")[1], True)
 
+    @pytest.mark.smoke
     def test_checks_are_added_kept_and_removed(self):
         self.register("job", Check={"TTL": "1h"})
         self.ask("PUT", "agent/check/register", {"Name": "disk", "ServiceID": "job", "TTL": "1h"})

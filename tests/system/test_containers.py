@@ -16,6 +16,8 @@ import threading
 import time
 import urllib.parse
 
+import pytest
+
 from harness.agents import Follower
 from harness.daemons import (BINARY, FAILED, OK, UNREACHABLE, USAGE, end_with_parent, environment,
                              run)
@@ -163,6 +165,7 @@ class Containers(RenderTest):
                 for each in self.one.ask("GET", "/v1/info").json["conditions"]
                 if self.service in each["subject"] or str(self.folder) in each["subject"]}
 
+    @pytest.mark.smoke
     def test_the_list_follows_the_states_of_both_engines(self):
         for name, engine in (("p", self.engine), ("d", self.new_engine("docker"))):
             self.follow(engine=engine)

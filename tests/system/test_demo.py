@@ -129,6 +129,7 @@ class Demo(unittest.TestCase):
                 break
         return code
 
+    @pytest.mark.smoke
     def test_ctrl_c_while_it_starts_leaves_nothing(self):
         self.assertEqual(self.interrupt_early(signal.SIGINT, "Starting"), 1)
 

@@ -6,6 +6,8 @@ import signal
 import subprocess
 import urllib.request
 
+import pytest
+
 from checked import ChecksTest
 from harness.daemons import BINARY
 from harness.waiting import PATIENCE
@@ -19,6 +21,7 @@ class Diagnostics(ChecksTest):
         [line] = [line for line in self.daemon.log().splitlines() if "has crashed" in line]
         return line
 
+    @pytest.mark.smoke
     def test_the_addresses_of_a_crash_resolve_to_functions(self) -> None:
         line = self.crash(signal.SIGSEGV)
         self.assertRegex(line, r"^\d{4}-\S{18}Z error crash: grapevine \d.* with SIGSEGV")

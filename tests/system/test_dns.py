@@ -2,6 +2,8 @@
 
 import socket
 
+import pytest
+
 from harness.daemons import FAILED, UNREACHABLE, run, taken_port
 from harness.discovery import Case, dig
 from harness.waiting import becomes
@@ -19,6 +21,7 @@ class Names(Case):
     def short(self, *question):
         return sorted(dig(self.one, "+short", *question).splitlines())
 
+    @pytest.mark.smoke
     def test_each_type_of_record(self):
         becomes(lambda: self.short("one.example.node.consul", "TXT"), ['"rack=r1"'])
         self.register("a", port=80, tags=["<b> ü"], metadata={"k": '"' + "x" * 300})
@@ -44,6 +47,7 @@ class Names(Case):
         self.one.ask_overlay("DELETE", "/services/a")
         becomes(lambda: self.short("-x", "fd00::1"), [])
 
+    @pytest.mark.smoke
     def test_a_large_answer_is_truncated_and_whole_over_tcp(self):
         for number in range(40):
             self.register(number, address=f"192.0.2.{number}")

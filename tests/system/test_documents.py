@@ -175,12 +175,14 @@ def test_the_examples_work(page: str) -> None:
     Reader(page, followed_text(page), BEFORE.get(page), INSTEAD, LONGER.get(page, PATIENCE)).read()
 
 
+@pytest.mark.smoke
 def test_the_commands_and_settings_in_sentences_exist(commands: Commands) -> None:
     wrong = [text for page in pages()
              for text in commands.wrong_spans(page, (CHECKOUT / page).read_text())]
     assert not wrong, "\n".join(wrong)
 
 
+@pytest.mark.smoke
 def test_each_exception_is_needed() -> None:
     used = {next((entry for entry in INSTEAD
                   if re.fullmatch(entry.page, page) and re.match(entry.command, line.text)), None)

@@ -4,6 +4,8 @@ import json
 import signal
 import unittest
 
+import pytest
+
 from harness.daemons import OK, Daemon
 from harness.waiting import eventually
 
@@ -16,6 +18,7 @@ class Flapping(unittest.TestCase):
         self.addCleanup(daemon.__exit__)
         return daemon.start()
 
+    @pytest.mark.smoke
     def test_the_wait_is_a_condition_and_a_restart_ends_it(self) -> None:
         first = self.start("--name", "a", "--overlay", "demo")
         code, token, err = first.run("invite")

@@ -66,6 +66,7 @@ class FullDisk(unittest.TestCase):
                 except OSError as error:
                     self.assertEqual(error.errno, errno.ENOSPC)
 
+    @pytest.mark.smoke
     def test_stops_neither_the_protocol_nor_the_end_of_a_daemon(self):
         self.fill()
         for number in range(200):

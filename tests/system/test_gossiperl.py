@@ -10,6 +10,8 @@ import subprocess
 import sys
 import urllib.parse
 
+import pytest
+
 from client import Client
 from harness.agents import KEY, Agent, Follower
 from harness.claims import check, tell
@@ -79,6 +81,7 @@ def test_every_flow_of_the_old_protocol():
             agent.stop()
 
 
+@pytest.mark.smoke
 def test_clients_of_a_native_overlay():
     with Agent("--overlay", "demo", "--bind", "127.0.0.1:0", "--key", KEY, "--client-key",
                SYMMETRIC, "--client-port", free_port()) as agent:
@@ -186,6 +189,7 @@ def await_earlier_writes(agent):
     check(answer.status == 201, "the daemon has written all that came before", answer.text)
 
 
+@pytest.mark.smoke
 def test_subscriptions_survive_the_death_of_the_daemon():
     agent = Agent(*old_overlay(free_port(), redelivery_retry_every="1s"), overlay="old").start()
     try:

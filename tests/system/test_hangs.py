@@ -74,6 +74,7 @@ class Hangs(ChecksTest):
         self.mount.parent.mkdir()
         self.write("other", 'type = "script"\ncommand = ["true"]')
 
+    @pytest.mark.smoke
     def test_a_script_fails_alone_has_no_copy_and_is_reaped_later(self) -> None:
         commands = {"direct": ["test", "!", "-e", f"{self.mount}/a"],
                     "child": ["sh", "-c", f"ls {self.mount}/b >/dev/null 2>&1; true"],

@@ -16,6 +16,8 @@ import tempfile
 import unittest
 from collections.abc import Iterator
 
+import pytest
+
 from harness.agents import Agent
 from harness.daemons import free_port
 from harness.waiting import PATIENCE, eventually
@@ -94,6 +96,7 @@ class Messages(WithDaemon):
                 self.assertEqual(statuses(exchange(address, request + LAST)),
                                  [last if status == 0 else status for status in wanted])
 
+    @pytest.mark.smoke
     def test_a_body_without_a_known_end_is_not_taken_for_a_request(self) -> None:
         head = b"POST / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: %s\r\n\r\n"
         for coding in (b"gzip", b"identity", b"", b"chunked, gzip", b"xchunked", b"chunked;a=b",

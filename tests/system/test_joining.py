@@ -4,6 +4,8 @@ import pathlib
 import signal
 import subprocess
 
+import pytest
+
 from harness.agents import KEY, OTHER_KEY
 from harness.daemons import BINARY, FAILED, OK, environment, run
 from harness.networks import NetworkTest
@@ -66,6 +68,7 @@ class Joining(NetworkTest):
                 becomes(lambda: sentence in self.conditions(daemon).get("alone", ""), True)
         self.assertNotIn("alone", self.conditions(self.seed))
 
+    @pytest.mark.smoke
     def test_both_sides_know_of_a_wrong_key_until_it_is_right(self):
         for key, reason in ((OTHER_KEY, "another key"), ("7" + KEY[1:], "key 7, which")):
             new = self.daemon(self.other_host, "new", "--overlay", "demo", "--key", key,
@@ -88,6 +91,7 @@ class Joining(NetworkTest):
         self.assertEqual(self.seed.run("join", "10.77.0.2:9", "--wait", "0.2")[0], FAILED)
         self.assertEqual(self.seed.run("join", " 10.77.0.2:9471\r", "--wait", "30")[0], OK)
 
+    @pytest.mark.smoke
     def test_an_invitation_works_however_it_was_pasted(self):
         new = self.daemon(self.other_host, "new").start()
         for pasted in ([f" {self.token}\r\n"], [f"\u201c{self.token}\u201d"], ["-"],

@@ -67,6 +67,7 @@ class Keys(unittest.TestCase):
             self.ok(daemon.run("publish", f"load.d{number}", payloads[-1]))
         return payloads
 
+    @pytest.mark.smoke
     def test_rotates_under_load_and_refuses_the_old_key(self):
         self.make()
         rotated = threading.Event()

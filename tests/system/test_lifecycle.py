@@ -41,6 +41,7 @@ def overlay_text(name, port, key=KEY, more=""):
 
 # -- Joining --------------------------------------------------------------------------------------
 
+@pytest.mark.smoke
 def test_an_invitation_opens_the_door_for_an_empty_host():
     with agents({"d1": ["--overlay", "demo", "--bind", "127.0.0.1:0", "--profile", "fast"],
                  "d2": []}) as daemons:
@@ -75,6 +76,7 @@ def test_a_member_comes_back_by_its_peer_cache_when_every_seed_is_gone():
         check(True, "the only seed is down for good: d3 finds d2 by its own memory")
 
 
+@pytest.mark.smoke
 def test_sigterm_is_a_leave_and_no_death():
     with agents(cluster(3)) as daemons:
         all_see(daemons)
@@ -99,6 +101,7 @@ def test_sigterm_is_a_leave_and_no_death():
 
 # -- Changing -------------------------------------------------------------------------------------
 
+@pytest.mark.smoke
 def test_sighup_adds_changes_and_removes_overlays():
     ports = [free_port() for _ in range(3)]
     with configured(overlay_text("one", ports[0]) + overlay_text("two", ports[1])) as agent:

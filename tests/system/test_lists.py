@@ -8,6 +8,8 @@ import json
 import signal
 import time
 
+import pytest
+
 from harness import clocks
 from harness.agents import end
 from harness.claims import check
@@ -24,6 +26,7 @@ def check_writes_arrive(source, target, service, port):
     becomes(lambda: target.value(service), str(port), f"{target.name} has the key {service}")
 
 
+@pytest.mark.smoke
 def test_services_stay_listed_after_a_wipe_of_the_map():
     with Overlay() as overlay:
         one, two = overlay.add("one"), overlay.add("two")

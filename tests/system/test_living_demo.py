@@ -44,6 +44,7 @@ class LivingDemo(unittest.TestCase):
         self.assertTrue(self.is_demo_used())
         return daemon
 
+    @pytest.mark.smoke
     def test_the_first_commands_of_a_reader_work_beside_the_demo(self) -> None:
         demo = self.enterContext(subprocess.Popen(
             [BINARY, "demo", "--members", "2"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,

@@ -11,6 +11,8 @@ import subprocess
 import sys
 import time
 
+import pytest
+
 from harness.agents import KEY, OTHER_KEY
 from harness.daemons import Daemon, end_with_parent
 from harness.networks import Namespace, Network, NetworkTest
@@ -57,6 +59,7 @@ class Multicast(NetworkTest):
             network.connect(hosts[-1], address.format(index))
         return hosts
 
+    @pytest.mark.smoke
     def test_the_flag_alone_is_enough_and_who_is_elsewhere_stays_alone(self):
         network, elsewhere = self.add(Network), self.add(Network)
         hosts = self.hosts(network, 4, "10.77.0.{}/24")

@@ -33,6 +33,7 @@ class NamedDaemon(unittest.TestCase):
                       {"GRAPEVINE_TOKEN_FILE": self.trial.state / "token"},
                       {"GRAPEVINE_STATE": self.trial.state, "GRAPEVINE_CONFIG": self.invalid})
 
+    @pytest.mark.smoke
     def test_a_running_one_answers(self) -> None:
         self.assertRegex(run("info")[1], "^system ")
         port = self.trial.run_file["dns"].rpartition(":")[2]

@@ -42,6 +42,7 @@ class Names(Case):
             subprocess.run(["mount", "--bind", self.folder / name, f"/etc/{name}"], check=True)
             self.addCleanup(subprocess.run, ["umount", f"/etc/{name}"], check=True)
 
+    @pytest.mark.smoke
     def test_curl_spreads_requests_by_weight(self) -> None:
         self.start_resolver()
         port = self.serve("0.0.0.0").server_port

@@ -8,6 +8,8 @@ import concurrent.futures
 import json
 import os
 
+import pytest
+
 from harness.claims import check
 from harness.daemons import OK, SLOW_DEATHS, run
 from harness.discovery import Request, dig
@@ -70,6 +72,7 @@ def said(host, *command):
     return " ".join(host.ok(*command).split())
 
 
+@pytest.mark.smoke
 def test_names_select_a_zone_the_nearest_or_all():
     with Overlay() as overlay:
         fra, _, ams = add_zones(overlay, "--dns-second-domain", "consul", fra=[1, 2], ams=[3])
@@ -229,6 +232,7 @@ def test_zones_are_datacenters_for_consul_only_by_a_setting():
               "and a request for a zone names the setting", refused.body)
 
 
+@pytest.mark.smoke
 def test_an_external_service_is_listed_once_and_outlives_a_host_that_checks_it():
     with Overlay(SLOW_DEATHS) as overlay:
         hosts = [overlay.add(name) for name in ("one", "two", "three")]

@@ -8,6 +8,8 @@ import tempfile
 import unittest
 from typing import Any
 
+import pytest
+
 from harness.daemons import NO_DEATHS, Daemon, run
 from harness.waiting import eventually
 
@@ -62,6 +64,7 @@ class Operators(unittest.TestCase):
         eventually(lambda: (condition in daemon.run("status")[1]) == is_present,
                    lambda: daemon.run("status"))
 
+    @pytest.mark.smoke
     def test_a_new_operator_undoes_nothing_and_adopts_everything(self) -> None:
         first, second = (self.folder / name for name in ("first.key", "second.key"))
         self.restart_both(keys=[self.old_key],

@@ -47,6 +47,7 @@ class Pair(unittest.TestCase):
 
 
 class Overlay(Pair):
+    @pytest.mark.smoke
     def test_events_go_both_ways_in_order(self):
         subscriber = self.subscribe(self.beta, "--count", "20", "work.*")
         for number in range(10):
@@ -59,6 +60,7 @@ class Overlay(Pair):
             self.assertEqual([e["payload"] for e in events if e["topic"] == topic],
                              [str(number) for number in range(10)])
 
+    @pytest.mark.smoke
     def test_a_subscriber_continues_at_its_cursor(self):
         for payload in ("one", "two", "three"):
             self.alpha.ok("publish", "t", payload)
@@ -74,6 +76,7 @@ class Overlay(Pair):
         code, _, err = self.alpha.run("subscribe", "--count", "1", "--give-up", "0.3", "nothing")
         self.assertEqual(code, TIMED_OUT, err)
 
+    @pytest.mark.smoke
     def test_records_are_known_to_others(self):
         self.alpha.ok("record", "set", "version", "12")
         eventually(lambda: self.beta.run("record", "get", "version", "-m", "alpha")[1] == "12\n")
@@ -84,6 +87,7 @@ class Overlay(Pair):
         out = self.beta.ok("members", "--label", "rack=r1", "--json")
         self.assertEqual([m["name"] for m in json.loads(out)["members"]], ["alpha"])
 
+    @pytest.mark.smoke
     def test_one_who_leaves_has_left_and_can_be_forgotten(self):
         self.assertEqual(self.beta.stop(), 0)
         eventually(lambda: self.statuses(self.alpha)["beta"] == "left")

@@ -17,6 +17,8 @@ from package import output_of
 
 pytestmark = pytest.mark.scenario
 
+BUILD = Path(os.environ.get("GRAPEVINE_BUILD", Path(BINARY).parent))
+
 
 class Packages(unittest.TestCase):
     work: Path
@@ -26,7 +28,7 @@ class Packages(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="gv-system-")))
-        cls.deb, tarball = package.make(Path(BINARY).parent, cls.work)
+        cls.deb, tarball = package.make(BUILD, cls.work)
         output_of("dpkg-deb", "--extract", cls.deb, cls.work)
         output_of("tar", "-xf", tarball, "-C", cls.work)
         cls.unpacked = Path(str(tarball).removesuffix(".tar.gz"))
@@ -38,7 +40,7 @@ class Packages(unittest.TestCase):
 
     def test_the_symbols_are_beside_the_package_and_belong_to_its_program(self) -> None:
         program = self.work / "usr/bin/grapevine"
-        symbols = package.make_symbols(package.read_build(Path(BINARY).parent), self.work)
+        symbols = package.make_symbols(package.read_build(BUILD), self.work)
         build_id, = re.findall(r"Build ID: \w+", output_of("readelf", "--notes", program))
         self.assertIn(build_id, output_of("readelf", "--notes", symbols))
         self.assertRegex(output_of("nm", symbols), r"(?m) [tT] main$")

@@ -17,6 +17,7 @@ RUN = pathlib.Path(__file__).resolve().parent.parent.parent / "bench" / "peers" 
 NOT_HERE = 3
 
 
+@pytest.mark.smoke
 def test_grapevine_alone():
     with tempfile.TemporaryDirectory() as folder:
         os.chmod(folder, 0o711)  # The members are other users.

@@ -9,6 +9,8 @@ import threading
 import unittest
 from unittest import mock
 
+import pytest
+
 from harness.daemons import CHECKOUT, environment, run
 from harness.pages import read_examples
 
@@ -30,6 +32,7 @@ class Ingest(http.server.BaseHTTPRequestHandler):
 
 
 class Parts(unittest.TestCase):
+    @pytest.mark.smoke
     def test_a_lost_line_and_a_repeated_one_do_not_cancel_out(self) -> None:
         self.assertEqual(traffic.Tally.of(5, {4, 5}, {1: 1, 3: 2, 4: 1}),
                          traffic.Tally(accepted=3, once=1, waiting=1, repeated=1, unanswered=2))

@@ -2,11 +2,14 @@
 
 import json
 
+import pytest
+
 from harness.serving import Servers, machine_of, output
 from harness.waiting import becomes
 
 
 class Ports(Servers):
+    @pytest.mark.smoke
     def test_show_names_the_step_that_fails(self) -> None:
         server, caller = self.start(1), self.start(2, "--dns-bind", "127.0.0.1:53")
         self.listen(server, "", 8080)

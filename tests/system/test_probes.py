@@ -3,6 +3,8 @@
 import json
 import ssl
 
+import pytest
+
 from checked import ProbeTest
 from harness.daemons import FAILED
 from harness.waiting import PATIENCE
@@ -13,6 +15,7 @@ class Grpc(ProbeTest):
         self.register("shop", type="grpc", target=str(target), **check)
         return self.result("shop")
 
+    @pytest.mark.smoke
     def test_only_what_is_serving_passes_and_the_output_says_why(self):
         port = self.serve_grpc()
         for target in (port, f"localhost:{port}/shop.Orders"):
@@ -34,6 +37,7 @@ class Grpc(ProbeTest):
                            TLSSkipVerify=True),
             ("passing", f"gRPC check 127.0.0.1:{port}/shop.Orders: success"))
 
+    @pytest.mark.smoke
     def test_the_command_registers_it(self):
         port = str(self.serve_grpc())
         for flags, status in ((["--grpc"], "passing"), (["--grpc-tls"], "critical"),

@@ -10,6 +10,8 @@ import threading
 import unittest
 import urllib.request
 
+import pytest
+
 from harness.daemons import Daemon, end_with_parent
 from harness.waiting import PATIENCE, eventually
 
@@ -81,6 +83,7 @@ class Prometheus(unittest.TestCase):
         return {(target["labels"]["job"], target["health"])
                 for target in (self.ask("targets") or {}).get("activeTargets", [])}
 
+    @pytest.mark.smoke
     def test_it_scrapes_what_is_registered(self):
         code, _, err = self.daemon.run("service", "register", "web", "--port", self.port)
         self.assertEqual(code, 0, err)

@@ -8,6 +8,8 @@ import threading
 import unittest
 import urllib.parse
 
+import pytest
+
 from harness.agents import KEY
 from harness.daemons import NOT_FOUND, NO_DEATHS, OK, SLOW_DEATHS, TIMED_OUT, USAGE, Daemon
 from harness.waiting import PATIENCE, eventually
@@ -108,6 +110,7 @@ class Members(unittest.TestCase):
 
 
 class Queries(Members):
+    @pytest.mark.smoke
     def test_an_application_on_each_daemon_answers(self):
         for name, daemon in self.daemons.items():
             Application(daemon, "disk", lambda payload, name=name: f"{name} {payload}")

@@ -9,6 +9,8 @@ import re
 import shutil
 import subprocess
 
+import pytest
+
 from harness.agents import KEY
 from harness.daemons import Daemon
 from harness.networks import Namespace, NetworkTest
@@ -93,6 +95,7 @@ class Reachability(NetworkTest):
             return all(re.search(sentence, text) for sentence in sentences)
         eventually(lambda: has_all(page()), lambda: f"no {sentences} in {page()}")
 
+    @pytest.mark.smoke
     def test_cuts_are_found_and_named_and_nobody_is_suspected(self):
         eventually(lambda: self.troubles("web-1") == [])
         self.assert_shows("web-2", "all of them reach all others")

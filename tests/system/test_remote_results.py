@@ -1,10 +1,13 @@
 """The results of checks, as another host gets them."""
 
+import pytest
+
 from harness.discovery import Case
 from harness.waiting import becomes
 
 
 class RemoteResults(Case):
+    @pytest.mark.smoke
     def test_a_history_that_is_cut_gets_a_warning(self) -> None:
         one = self.start("one")
         two = self.start("two", beside=one)

@@ -10,6 +10,8 @@ import time
 import tomllib
 import unittest
 
+import pytest
+
 import yaml
 
 from harness.claims import SEED
@@ -24,6 +26,7 @@ def of_key(key, name="out", text="{{value}}", form="text"):
 
 
 class Templates(RenderTest):
+    @pytest.mark.smoke
     def test_a_file_follows_a_service_and_is_kept_when_the_list_is_empty(self):
         render = self.renderer("\ufeff" + (
             '[template.web]\nsource = "in"\ntarget = "out"\nformat = "words"\n'
@@ -91,6 +94,7 @@ class Templates(RenderTest):
         self.two.process.send_signal(signal.SIGHUP)
         render.expect("out", '{"dc":"fra"}')
 
+    @pytest.mark.smoke
     def test_real_parsers_read_back_what_was_written(self):
         line = "a \"b\" 'c' $HOME `id` \\ #;{}: ü😀\\"
         lines = line + "\n\r\t\x7f\x85\u2028"

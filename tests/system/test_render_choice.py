@@ -1,5 +1,7 @@
 """Templates with the instances that their host chooses."""
 
+import pytest
+
 from renderers import QUICK, RenderTest
 
 POLICY = "tag:primary,tag:standby"
@@ -46,6 +48,7 @@ class Choices(RenderTest):
         render.expect_in("log", "db on one is passing, db on two is avoided")
         self.assertNotIn("template_held (chosen)", render.read("log"))
 
+    @pytest.mark.smoke
     def test_a_drain_ends_when_the_program_has_the_standby(self):
         self.register("queue")
         slow = 'reload = ["sh", "-c", "sleep 1; cp out loaded"]'

@@ -4,6 +4,8 @@ import http.server
 import json
 import threading
 
+import pytest
+
 from harness.daemons import BINARY, SLOW_DEATHS
 from renderers import QUICK, RenderTest
 
@@ -77,6 +79,7 @@ class Handlers(RenderTest):
         render.write("render.toml", HANDLER + 'events = [">"]\nannounce = true')
         self.assertIn("only for handlers on lists", render.run("--check", code=1))
 
+    @pytest.mark.smoke
     def test_events_come_once_over_restarts_of_renderer_and_daemon(self):
         daemon = self.enterContext(self.agent("three", *self.seed))
         render = self.started(HANDLER + 'events = ["deploy.*"]\nmissed = "always"', daemon)
@@ -107,6 +110,7 @@ class Handlers(RenderTest):
                      'read.s.service = "none"\nat_start = true')
         self.assertEqual([body["reason"] for body in server.bodies], ["start", "start"])
 
+    @pytest.mark.smoke
     def test_the_output_answers_a_query(self):
         render = self.renderer('[handler.h]\nquery = "echo"\n'
                                'command = ["sh", "-c", "echo noise >&2; jq -j .query.payload"]')

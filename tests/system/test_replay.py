@@ -7,6 +7,8 @@ receiver, to the other members, and from addresses that nobody knows.
 
 import time
 
+import pytest
+
 from datagrams import Stranger, UdpTap
 from harness.agents import KEY, Follower, agents, all_see
 from harness.claims import SOAK, check, tell
@@ -91,6 +93,7 @@ def replay(captured, pick_targets, send):
     return count
 
 
+@pytest.mark.smoke
 def test_replayed_datagrams_change_nothing():
     with UdpTap(NAMES) as tap:
         flags = {name: ["--overlay", "demo", "--key", KEY, *SLOW_DEATHS,

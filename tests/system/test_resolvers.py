@@ -74,6 +74,7 @@ class Resolvers(Case):
             for domain in DOMAINS:
                 becomes(lambda: short(resolver, f"web.service.{domain}"), "192.0.2.7")
 
+    @pytest.mark.smoke
     def test_a_service_with_a_host_name_has_its_address_and_its_port(self):
         self.one.ok("service", "register", "db", "--port", 5432,
                 "--address", "db.example.org")

@@ -15,6 +15,8 @@ import tempfile
 import time
 import unittest
 
+import pytest
+
 from harness.agents import KEY, Agent
 from harness.daemons import BINARY, FAILED, NO_DEATHS, OK, Daemon, run, taken_port
 from harness.waiting import PATIENCE, eventually
@@ -122,6 +124,7 @@ class ServiceFiles(HostTest):
         "web": (service("web"), ".toml"),
     }
 
+    @pytest.mark.smoke
     def test_a_start_leaves_out_each_bad_file_and_the_check_names_the_same(self):
         self.write("good.toml", "\ufeff" + service("good").replace("\n", "\r\n"))
         for name, (text, _) in self.BAD.items():

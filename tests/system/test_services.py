@@ -13,6 +13,8 @@ import time
 import unittest
 import urllib.request
 
+import pytest
+
 from harness.daemons import BINARY, SLOW_DEATHS, TIMED_OUT, Daemon, end_with_parent, environment
 from harness.waiting import PATIENCE, eventually
 
@@ -115,6 +117,7 @@ class Services(Hosts):
         eventually(lambda: ended.search(self.two.run("service", "results", "web")[1]))
         self.everywhere("web", [])
 
+    @pytest.mark.smoke
     def test_a_check_decides_what_is_listed(self):
         server = self.serve()
         port = server.server_address[1]
@@ -134,6 +137,7 @@ class Services(Hosts):
         self.ok(self.two.run("service", "deregister", "web"))
         self.everywhere("web", [])
 
+    @pytest.mark.smoke
     def test_a_program_is_listed_while_it_runs(self):
         web = self.run_service(self.one, "web", "--port", "80")
         self.everywhere("web", ["one/web"])
@@ -196,6 +200,7 @@ class Services(Hosts):
         self.two.process.send_signal(signal.SIGHUP)
         self.everywhere("queue", [])
 
+    @pytest.mark.smoke
     def test_a_restart_of_the_daemon_keeps_its_services(self):
         self.ok(self.two.run("service", "register", "db", "--port", "5432"))
         self.run_service(self.two, "web", "--port", "80")

@@ -3,6 +3,8 @@
 import json
 import unittest
 
+import pytest
+
 from harness.daemons import FAILED, NO_DEATHS, OK, Daemon
 from harness.waiting import eventually
 
@@ -25,6 +27,7 @@ class Settled(unittest.TestCase):
             self.assertIn("lower wait_for", err)
         daemon.ok("members")
 
+    @pytest.mark.smoke
     def test_answers_only_with_the_members_of_wait_for(self) -> None:
         first = self.start("--name", "a")
         first.ok("overlay", "create", "demo", *FLAGS, "--wait-for", "2", "--label", "rack=1")

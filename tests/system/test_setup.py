@@ -9,6 +9,8 @@ import textwrap
 import unittest
 from pathlib import Path
 
+import pytest
+
 from harness.agents import KEY, Agent
 from harness.daemons import FAILED, OK, USAGE, free_port, run
 from harness.discovery import Case
@@ -68,6 +70,7 @@ class Hosts(Case):
 
 
 class Init(Hosts):
+    @pytest.mark.smoke
     def test_init_and_join_can_be_repeated(self) -> None:
         alpha, beta = self.group(size=2)
         before = [daemon.view()["id"] for daemon in (alpha, beta)]

@@ -5,6 +5,8 @@ import re
 import subprocess
 import unittest
 
+import pytest
+
 from harness.daemons import CHECKOUT
 
 PAGE = "tests/shipped.md"
@@ -20,6 +22,7 @@ def rows():
 
 class Shipped(unittest.TestCase):
     @unittest.skipUnless((CHECKOUT / ".git").exists(), "only git knows which files are ours")
+    @pytest.mark.smoke
     def test_each_file_has_a_row_and_each_row_a_file(self):
         files = subprocess.check_output(["git", "ls-files", *FOLDERS], cwd=CHECKOUT,
                                         text=True).splitlines()
@@ -31,6 +34,7 @@ class Shipped(unittest.TestCase):
                 covered.update(found)
         self.assertEqual(sorted(set(files) - covered), [], f"these files have no row in {PAGE}")
 
+    @pytest.mark.smoke
     def test_each_row_names_tests_that_exist(self):
         """A name belongs to the file before it."""
         self.assertTrue(rows())

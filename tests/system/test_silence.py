@@ -1,5 +1,7 @@
 """Trouble of daemons or of gossip alone takes no working instance from a reader."""
 
+import pytest
+
 from harness.daemons import SLOW_DEATHS, TIMED_OUT
 from harness.serving import Hosts, consul, dns, output
 from harness.waiting import becomes
@@ -14,6 +16,7 @@ def healthy(daemon, query=""):
 
 
 class Silence(Hosts):
+    @pytest.mark.smoke
     def test_readers_of_whole_lists_lose_a_program_that_ends_while_its_daemon_restarts(self):
         one, two = self.group(2)
         self.serve(one)

@@ -63,6 +63,7 @@ def ask(path, method, target, body=None, user=None, groups=()):
     return status
 
 
+@pytest.mark.smoke
 def test_the_user_of_the_daemon_needs_no_token():
     with agents({"d1": OVERLAY}) as daemons:
         d1 = daemons["d1"]

@@ -39,6 +39,7 @@ class SharedMap(unittest.TestCase):
     def entries(self, daemon, prefix=""):
         return json.loads(daemon.ok("state", "list", prefix, "--json"))["entries"]
 
+    @pytest.mark.smoke
     def test_what_one_writes_the_other_reads(self):
         self.one.ok("state", "put", "color", "green")
         eventually(lambda: self.entry(self.two, "color"))
@@ -68,6 +69,7 @@ class SharedMap(unittest.TestCase):
         self.one.ok("state", "put", "lease", "x", "--ttl", "1s")
         eventually(lambda: self.entry(self.two, "lease") is None)
 
+    @pytest.mark.smoke
     def test_what_is_acknowledged_survives_kill_9(self):
         for number in range(20):
             self.one.ok("state", "put", f"k{number}", str(number))
@@ -78,6 +80,7 @@ class SharedMap(unittest.TestCase):
         self.assertEqual(len(self.entries(self.one, "k")), 19)
         self.assertIsNone(self.entry(self.one, "k3"))
 
+    @pytest.mark.smoke
     def test_a_newcomer_takes_a_copy_of_everything(self):
         lines = "".join(json.dumps({"key": f"bulk/{n:05}", "value": "v" * 100}) + "\n"
                         for n in range(5000))

@@ -3,6 +3,8 @@
 import os
 import unittest
 
+import pytest
+
 from harness.agents import Agent
 from harness.state_files import change, disk_bytes, to_first_layout
 from harness.waiting import PATIENCE, eventually
@@ -25,6 +27,7 @@ class StateFolder(unittest.TestCase):
     def assert_logged(self, text: str) -> None:
         eventually(lambda: text in self.agent.log(), self.agent.log)
 
+    @pytest.mark.smoke
     def test_an_empty_or_missing_database_is_no_first_start(self) -> None:
         self.agent.start().kill()
         self.database.write_bytes(b"")

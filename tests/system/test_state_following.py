@@ -9,6 +9,8 @@ import tempfile
 import unittest
 from collections.abc import Callable
 
+import pytest
+
 from harness.daemons import BINARY, CHECKOUT, NO_DEATHS, Daemon, environment
 from harness.waiting import eventually
 
@@ -60,6 +62,7 @@ class Following(unittest.TestCase):
         self.ok("state", "put", "f/c", "3", "--ttl", "1s")
         eventually(lambda: lines()[-1].endswith("f/c  deleted"))
 
+    @pytest.mark.smoke
     def test_the_recipe_for_flags_works(self) -> None:
         guide = (CHECKOUT / "docs/guide/state.md").read_text()
         reading, reacting = re.findall(r"```python\n(.*?)```", guide, re.S)

@@ -7,6 +7,8 @@ import os
 import signal
 import time
 
+import pytest
+
 from harness import clocks
 from harness.claims import check
 from harness.daemons import NO_DEATHS, SLOW_DEATHS, taken_port
@@ -34,6 +36,7 @@ def crash(program):
     program.runner.wait(PATIENCE)
 
 
+@pytest.mark.smoke
 def test_eight_hosts_in_two_zones_list_the_same_five_faults_and_the_drain_apart():
     with Overlay(SLOW_DEATHS) as overlay:
         hosts = [overlay.add(f"h{number}", "--zone-label", "dc", "--label",

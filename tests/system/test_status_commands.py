@@ -6,6 +6,8 @@ The tests mostly wait, so each runs in a process of its own, all at once.
 import json
 import signal
 
+import pytest
+
 from harness.agents import KEY, agents, all_see
 from harness.claims import check
 from harness.daemons import FAILED, NOT_FOUND, OK, SLOW_DEATHS, UNREACHABLE, taken_port
@@ -36,6 +38,7 @@ def check_tables_fit(host, *commands):
               f"'{command}' fits 80 columns, without control characters", "\n" + out)
 
 
+@pytest.mark.smoke
 def test_another_host_says_why_an_instance_fails_or_is_drained():
     with Overlay() as overlay:
         one = overlay.add("frontend-ams-01", "--label", "dc=ams", "--label", "role=frontend")

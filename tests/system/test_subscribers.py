@@ -62,6 +62,7 @@ class Subscribers(unittest.TestCase):
         self.publisher.ok("publish", "metrics.cpu.probe", "probe")
         return all(select.select([reader.stdout], [], [], 0.1)[0] for reader in readers)
 
+    @pytest.mark.smoke
     def test_only_daemons_with_a_reader_get_marked_events(self):
         readers = [self.subscribe(daemon, "--give-up", "120", "metrics.cpu.*")
                    for daemon in self.readers]

@@ -55,6 +55,7 @@ class Summaries(unittest.TestCase):
         return self.all[daemon].run("summary", "define", name, statement, "--operator-key",
                                     self.key_file)
 
+    @pytest.mark.smoke
     def test_zones_are_summed_up_for_everybody(self):
         for number, (name, daemon) in enumerate(self.all.items()):
             self.ok(daemon.run("summary", "set", "load", number + 0.5))

@@ -1,5 +1,7 @@
 """Limited tokens and the log of changes, on a real daemon."""
 
+import pytest
+
 from harness.discovery import Case, Request
 from harness.waiting import becomes
 
@@ -16,6 +18,7 @@ class Tokens(Case):
     def consul(self, method: str, path: str) -> int:
         return int(Request(self.one, path, method, token=self.token).answer().status)
 
+    @pytest.mark.smoke
     def test_the_limits_of_a_token_survive_a_restart(self) -> None:
         self.one.stop()
         self.one.start()
@@ -25,6 +28,7 @@ class Tokens(Case):
         self.assertEqual(self.native("POST", "/events", {"topic": "db.up", "payload": ""}), 403)
         self.assertEqual(self.consul("DELETE", "kv/?recurse"), 403)
 
+    @pytest.mark.smoke
     def test_the_log_names_who_changed_what(self) -> None:
         becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "hunter2"}), 200)
         self.assertEqual(self.native("DELETE", "/state/web%2Fa"), 204)

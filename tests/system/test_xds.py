@@ -268,6 +268,7 @@ channels[0].unary_unary("/test.Web/Who")(b"", wait_for_ready=True)
 """
 
 
+@pytest.mark.smoke
 def test_one_process_uses_many_names_and_a_wrong_one_is_in_the_status():
     """Python's channels share one connection to the daemon."""
     with Overlay() as overlay:

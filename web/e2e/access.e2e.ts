@@ -62,7 +62,7 @@ test("every control is reached by Tab, and axe-core finds nothing", async () => 
   await closeClean(seen);
 });
 
-test("the graph is walked through and opened with keys", async () => {
+test("the graph is walked through and opened with keys @smoke", async () => {
   const seen = await open();
   const { page } = seen;
   await page.getByText("2 alive").waitFor();

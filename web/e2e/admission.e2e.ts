@@ -19,7 +19,7 @@ async function run(command: string): Promise<string> {
   return (await promisify(execFile)(programPath(), command.split(" ").slice(1), { env })).stdout.trim();
 }
 
-test("the command of the dialog Invite admits a host, which is then listed with its version and role", async () => {
+test("the command of the dialog Invite admits a host, which is then listed with its version and role @smoke", async () => {
   const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, "#/o/prod/gossip");
   const { page } = seen;
   await page.getByRole("button", { name: "Invite …" }).click();

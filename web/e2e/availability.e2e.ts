@@ -49,7 +49,7 @@ const bed = new Bed(async (daemons) => {
   page = seen.page;
 });
 
-test("the overview shows ten problems, and the others on request", async () => {
+test("the overview shows ten problems, and the others on request @smoke", async () => {
   await page.getByRole("heading", { name: "72 problems" }).waitFor();
   await picture(page, "many-overview", 2_000, { fullPage: true });
   await page.getByRole("button", { name: "Show 62 more problems" }).click();

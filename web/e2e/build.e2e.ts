@@ -44,7 +44,7 @@ test("each downloaded step prints what the page shows, with the command of the p
   await closeClean(seen);
 });
 
-test("by keyboard: the language holds for the next step, which shows its changes and copies the whole file", async () => {
+test("by keyboard: the language holds for the next step, which shows its changes and copies the whole file @smoke", async () => {
   const seen = await walk("build/3", { ...kLaptop, permissions: ["clipboard-read", "clipboard-write"] });
   const { page } = seen;
   await tabTo(page.getByLabel("Python"));

@@ -79,7 +79,7 @@ test("an event published at another member appears on the page", async () => {
   await closeClean(seen);
 });
 
-test("an event published on the page comes back, and can be followed", async () => {
+test("an event published on the page comes back, and can be followed @smoke", async () => {
   const seen = await open("#/o/demo/events");
   const { page } = seen;
   await page.getByLabel("Topic", { exact: true }).fill("page.says");
@@ -120,7 +120,7 @@ test("only topics that fit the pattern are shown", async () => {
   await closeClean(seen);
 });
 
-test("the shared map is browsed, written and deleted", async () => {
+test("the shared map is browsed, written and deleted @smoke", async () => {
   const seen = await open("#/o/demo/state");
   const { page } = seen;
   await beta.ask("PUT", "/v1/overlays/demo/state/app%2Fhits", { add: 3 });
@@ -140,7 +140,7 @@ test("the shared map is browsed, written and deleted", async () => {
   await closeClean(seen);
 });
 
-test("aggregates, queries and SQL answer", async () => {
+test("aggregates, queries and SQL answer @smoke", async () => {
   const seen = await open("#/o/demo/aggregates", ["/topology", "/sql"]);
   const { page } = seen;
   await page.getByLabel("Name", { exact: true }).fill("members");

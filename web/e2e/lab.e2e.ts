@@ -75,7 +75,7 @@ afterEach(async () => {
 });
 
 describe("opening", () => {
-  test("the lab plays by itself with folded controls, and a new setting waits for Play", async () => {
+  test("the lab plays by itself with folded controls, and a new setting waits for Play @smoke", async () => {
     const page = await lab("");
     await expect.poll(() => frame(page)).toBeGreaterThan(3);
     expect(await page.locator("main :is(button, input, select):visible").count()).toBeLessThanOrEqual(10);

@@ -65,7 +65,7 @@ for (const chapter of kChapters) {
   });
 }
 
-test("a prediction by keyboard plays the run to its stop, and a screen reader hears only the next step", async () => {
+test("a prediction by keyboard plays the run to its stop, and a screen reader hears only the next step @smoke", async () => {
   const seen = await walk("5/6", { reducedMotion: "no-preference" });
   const { page } = seen;
   await stopOf(page, 6);

@@ -147,7 +147,7 @@ test("10,000 rows scroll, and few of them are elements", async () => {
   await closeClean(seen);
 });
 
-test("an event that went to 500 members is replayed as rings around its publisher", async () => {
+test("an event that went to 500 members is replayed as rings around its publisher @smoke", async () => {
   const fake = await fakeOf(500);
   const seen = await openPage(browser, fake.server.url, "made.up", `#/o/big/events?follow=${madeUpId(0)}/1/1`);
   const { page } = seen;

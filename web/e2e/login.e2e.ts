@@ -22,7 +22,7 @@ async function link(): Promise<string> {
 const heading = (page: Page, name: string) => page.getByRole("heading", { name, level: 1 }).waitFor();
 const storedText = (page: Page) => page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]));
 
-test("without a token nothing is shown but a form, and a pasted token is not stored", async () => {
+test("without a token nothing is shown but a form, and a pasted token is not stored @smoke", async () => {
   const seen = await openPage(bed.browser, bed.server.url, "", "#/o/demo");
   await seen.page.getByRole("button", { name: "Log in" }).waitFor();
   expect(await seen.page.textContent("body")).not.toMatch(/alpha|demo/);

@@ -9,7 +9,7 @@ const kHead = "// Generated from /v1/openapi.json by `npm run types`. Do not edi
 const daemons = new Daemons();
 afterAll(() => daemons.stop());
 
-test("the types of the page are those of the daemon; if not, run: npm run types", async () => {
+test("the types of the page are those of the daemon; if not, run: npm run types @smoke", async () => {
   const daemon = await daemons.start("alpha", ["--overlay", "demo"]);
   const text = JSON.stringify(await daemon.ask("GET", "/v1/openapi.json"));
   // A type named Record would hide TypeScript's own.

@@ -36,7 +36,7 @@ async function show(hash: string, ready: Locator): Promise<void> {
   await ready.first().waitFor();
 }
 
-test("while all is well, the page says so and warns of nothing", async () => {
+test("while all is well, the page says so and warns of nothing @smoke", async () => {
   await page.getByRole("heading", { name: "All is well in shop" }).waitFor();
   await page.getByText("25 of 25").waitFor();
   await region("History").getByRole("link", { name: "lb-1 reconfigured nginx" }).first().waitFor();

@@ -23,7 +23,7 @@ describe.each(kProxies)("behind %s", (name) => {
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
 
-  test("a link logs in, and the page follows changes over its WebSocket", async () => {
+  test("a link logs in, and the page follows changes over its WebSocket @smoke", async () => {
     const { path } = await bed.daemon.ask<{ path: string }>("POST", "/v1/logins", {});
     // This also fails on any request outside the path.
     const seen = await openPage(bed.browser, proxy.url, "", "");

@@ -34,7 +34,7 @@ async function recordRounds(): Promise<Frame[]> {
   return recorded;
 }
 
-test("the picture of a rumor shows a run of this program; `npm run picture` writes it again", async () => {
+test("the picture of a rumor shows a run of this program; `npm run picture` writes it again @smoke", async () => {
   const picture = rumorPicture(await recordRounds(), kLink);
   expect(picture).toContain(`reaches ${kMembers} hosts`);
   await expect(picture).toMatchFileSnapshot("../../docs/pictures/rumor.svg");

@@ -34,7 +34,7 @@ async function grapevine(daemon: Daemon, ...words: string[]): Promise<void> {
 
 const open = (hash: string, token = alpha.token): Promise<Seen> => openPage(bed.browser, bed.server.url, token, hash);
 
-test("the end of a program is on all pages without a reload", async () => {
+test("the end of a program is on all pages without a reload @smoke", async () => {
   const list = await open("#/o/demo/services");
   const member = await open("#/o/demo/members/beta");
   await list.page.getByRole("row", { name: /^web/ }).getByText("1 of 1").waitFor();
@@ -54,7 +54,8 @@ test("the end of a program is on all pages without a reload", async () => {
   await service.page.getByText("No instance of this service is registered.").waitFor();
   await list.page.getByRole("row", { name: /^job/ }).waitFor({ state: "detached" });
   await member.page.getByText("No service is registered on this host.").waitFor();
-  for (const seen of [list, member, service]) await closeClean(seen);
+  // A page loads the checks of an instance again when it crashes, and the deletion can overtake that request.
+  for (const seen of [list, member, service]) await closeClean(seen, /status of 404.*\/local-services\/job\b/);
 });
 
 test("checks show their last output and their history", async () => {

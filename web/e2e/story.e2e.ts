@@ -137,7 +137,7 @@ for (const [name, steps] of Object.entries({ story: kStory, five: kFive, service
   });
 }
 
-test("a step has its own link, and Next keeps the focus up to the next story", async () => {
+test("a step has its own link, and Next keeps the focus up to the next story @smoke", async () => {
   const seen = await open("#/walk/story/11");
   const { page } = seen;
   await atStep(page, 11);

@@ -56,9 +56,10 @@ export async function openPage(browser: Browser, url: string, token: string, has
   return { page, errors, close: () => context.close() };
 }
 
-export async function closeClean(seen: Seen): Promise<void> {
+/** Closes the page, which must have had no errors but those that match `allowed`. */
+export async function closeClean(seen: Seen, allowed?: RegExp): Promise<void> {
   await seen.close();
-  expect(seen.errors, "errors on the console of the page").toEqual([]);
+  expect(seen.errors.filter((error) => !allowed?.test(error)), "errors on the console of the page").toEqual([]);
 }
 
 /** Elements that are too wide. */
