@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import http from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
+import { setImmediate } from "node:timers";
 import { urlToHttpOptions } from "node:url";
 import { toError, Unavailable } from "./errors.js";
 import { sendAtCleanExit } from "./node_exit.js";
@@ -117,15 +118,22 @@ function send(
     signal.throwIfAborted();
     const sent = (isSecure ? https : http).request({ ...target, method, headers, agent });
     signal.onabort = () => sent.destroy(toError(signal.reason));
-    let wasSent = false;
-    // Node writes nothing before `end`, not even the headers with the token.
+    let hasBegun = false;
+    let isWritten = false;
+    // Node writes nothing before this, not even the headers with the token.
     const write = () => {
       if (sent.destroyed) return;
-      wasSent = true;
-      sent.end(body);
+      hasBegun = true;
+      // `end(body)` would add an empty write, which can fail after the whole request has arrived.
+      sent.write(body, (error) => {
+        isWritten = !error;
+        if (isWritten) sent.end();
+      });
     };
     sent.on("socket", (socket) => {
-      if (sent.reusedSocket) return write();
+      // TCP accepts a write after the daemon's close. Node notices that close between two turns.
+      if (sent.reusedSocket)
+        return target.socketPath ? write() : setImmediate(() => setImmediate(write));
       socket.once(isSecure ? "secureConnect" : "connect", () => {
         if (target.socketPath) return write();
         const { remoteAddress: address, remotePort: port, localPort } = socket;
@@ -136,6 +144,8 @@ function send(
       });
     });
     sent.on("error", ({ message }) => {
+      // With TLS or after an abort, the error can precede the callback of a complete write.
+      const wasSent = isWritten || (hasBegun && (isSecure || signal.aborted));
       reject(new Unavailable(`no answer from the daemon at ${url}: ${message}`, wasSent));
     });
     sent.on("response", (response) => {
