@@ -1,4 +1,5 @@
-import { toError } from "./errors.js";
+import dns from "node:dns/promises";
+import { Refused, toError, Unavailable } from "./errors.js";
 import type { SharedLists } from "./shared_lists.js";
 import type { Instance } from "./values.js";
 
@@ -27,15 +28,23 @@ export class DaemonStatus {
       const status = this.#ask<Status>("status");
       await this.lists.session.http.searched(); // The saved lists depend on the token.
       if (this.lists.hasSaved(name)) return true;
-      return !!(await status)?.services?.some((each) => each.name.toLowerCase() === name);
+      const { answer, isAway } = await status;
+      // A name without an address can only be a service, so its call waits for the daemon.
+      if (isAway)
+        return dns.lookup(name).then(
+          () => false,
+          () => true,
+        );
+      return !!answer?.services?.some((each) => each.name.toLowerCase() === name);
     });
   }
 
   /** False for an instance that drains. */
   isFailing({ name, host_id, id }: Instance): Promise<boolean> {
     return this.#shared(`${host_id}/${id}`, FAILING_INTERVAL_MS / 2, async () => {
-      const status = await this.#ask<ServiceStatus>(`status/services/${encodeURIComponent(name)}`);
-      const own = status?.instances?.find((it) => it.host_id === host_id && it.instance === id);
+      const path = `status/services/${encodeURIComponent(name)}`;
+      const { answer } = await this.#ask<ServiceStatus>(path);
+      const own = answer?.instances?.find((it) => it.host_id === host_id && it.instance === id);
       return own?.state === "failing" || own?.state === "flapping";
     });
   }
@@ -49,16 +58,17 @@ export class DaemonStatus {
     return verdict.value.finally(() => (verdict.until = performance.now() + keptMs));
   }
 
-  async #ask<T>(path: string): Promise<T | undefined> {
+  async #ask<T>(path: string): Promise<{ answer?: T; isAway?: boolean }> {
     const { session } = this.lists;
     try {
       const deadline = performance.now() + ANSWER_MS_MAX;
-      return await session.http.request<T>("GET", path, undefined, { deadline });
+      return { answer: await session.http.request<T>("GET", path, undefined, { deadline }) };
     } catch (cause) {
       const message = `cannot read the status: ${toError(cause).message}`;
       if (!this.#hasReported) session.onError(new Error(message, { cause }));
       this.#hasReported = true;
-      return undefined;
+      const isStarting = cause instanceof Refused && cause.status === 503;
+      return { isAway: isStarting || cause instanceof Unavailable };
     }
   }
 }

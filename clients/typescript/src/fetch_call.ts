@@ -38,6 +38,8 @@ export class FetchCall {
   #attempts?: Attempts;
   #state: "choosing" | "answered" | "ended" = "choosing";
   #stopWatching?: () => void;
+  /** A slow request can itself fail the checks of each instance that gets it, so it is cut once. */
+  #wasCut = false;
 
   constructor(
     private readonly list: SharedList,
@@ -133,7 +135,8 @@ export class FetchCall {
     attempt.stopProbe ??= watchHost(this.#targetOf(attempt.instance), () =>
       this.#failed(attempt, new Error("its host is lost")),
     );
-    if (attempt.failingTimer || !["GET", "HEAD"].includes(this.options.method)) return;
+    if (this.#wasCut || attempt.failingTimer) return;
+    if (!["GET", "HEAD"].includes(this.options.method)) return;
     const check = () => void this.#replaceIfFailing(attempt);
     attempt.failingTimer = setInterval(check, FAILING_INTERVAL_MS).unref();
     check();
@@ -142,7 +145,7 @@ export class FetchCall {
   async #replaceIfFailing(attempt: Attempt): Promise<void> {
     const isFailing = await this.status.isFailing(attempt.instance);
     // Without the timer, it has been answered, abandoned or listed again.
-    if (isFailing && attempt.failingTimer) this.#tryAnother(attempt, new NoAnswer());
+    if (isFailing && attempt.failingTimer) this.#wasCut = this.#tryAnother(attempt, new NoAnswer());
   }
 
   /** False if no other attempt may follow. */
