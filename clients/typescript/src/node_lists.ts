@@ -3,7 +3,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import fs from "node:fs";
 import { join, resolve } from "node:path";
-import type { ListStore } from "./platform.js";
+import type { CopyStore, ListStore } from "./platform.js";
 
 // All libraries have these values: see "Saved lists" in clients/conformance/README.md.
 const AGE_MS_MAX = 3_600_000;
@@ -28,13 +28,18 @@ export class ListFolder implements ListStore {
   constructor(
     private readonly folder: string,
     private readonly identity: unknown[],
+    private readonly suffix: "json" | "keys" = "json",
   ) {}
+
+  get copies(): CopyStore {
+    return new ListFolder(this.folder, this.identity, "keys");
+  }
 
   read(key: string): string | undefined {
     if (!this.#exists()) return undefined;
     const path = this.#pathOf(key);
     const found = fs.statSync(path, { throwIfNoEntry: false });
-    if (!found || isExpired(found)) return undefined;
+    if (!found || (this.suffix === "json" && isExpired(found))) return undefined;
     if (found.size > BYTES_MAX) throw new Error(`${path} has more than ${BYTES_MAX} bytes`);
     return fs.readFileSync(path, "utf8");
   }
@@ -80,6 +85,23 @@ export class ListFolder implements ListStore {
     return this.#hasRecent(this.#markOf(key), MARK_MS_MAX);
   }
 
+  markWaited(key: string): void {
+    if (this.#exists()) fs.closeSync(fs.openSync(this.#waitMarkOf(key), "a", 0o600));
+  }
+
+  waitedMs(key: string): number {
+    const found = this.#exists() && fs.statSync(this.#waitMarkOf(key), { throwIfNoEntry: false });
+    return found ? Date.now() - found.mtimeMs : 0;
+  }
+
+  unmarkWaited(key: string): void {
+    if (this.#exists()) fs.rmSync(this.#waitMarkOf(key), { force: true });
+  }
+
+  #waitMarkOf(key: string): string {
+    return `${this.#pathOf(key)}.waited`;
+  }
+
   #hasRecent(path: string, ageMsMax: number): boolean {
     const found = this.#exists() && fs.statSync(path, { throwIfNoEntry: false });
     return !!found && Date.now() - found.mtimeMs < ageMsMax;
@@ -91,7 +113,7 @@ export class ListFolder implements ListStore {
 
   #pathOf(key: string): string {
     const text = JSON.stringify(["typescript", ...this.identity, key]);
-    return join(this.folder, `${createHash("sha256").update(text).digest("hex")}.json`);
+    return join(this.folder, `${createHash("sha256").update(text).digest("hex")}.${this.suffix}`);
   }
 
   /** Throws if others can write there. Any user can create the folder after it was deleted. */

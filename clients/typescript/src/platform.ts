@@ -29,7 +29,16 @@ export interface ListStore {
   /** Says that a process has followed the list until the daemon went. */
   markFollowed(key: string): void;
   isFollowed(key: string): boolean;
+  /** Says that a process has begun the full wait for a restart. It renews no mark. */
+  markWaited(key: string): void;
+  /** The age of that mark, or 0 without one. */
+  waitedMs(key: string): number;
+  unmarkWaited(key: string): void;
+  /** The store for followed keys, whose files do not expire. */
+  readonly copies: CopyStore;
 }
+
+export type CopyStore = Pick<ListStore, "read" | "write" | "delete">;
 
 export interface Platform {
   /** It depends on the token, so `find` sets it, even if that finds no daemon. */

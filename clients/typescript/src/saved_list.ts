@@ -33,6 +33,7 @@ export class SavedList {
 
   save(listed: Iterable<ListedInstance>): void {
     this.#use(this.http.listStore, (store) => {
+      store.unmarkWaited(this.key);
       // The daemon has not sent these two fields.
       const instances = [...listed].map((each) => ({
         ...each,
@@ -59,6 +60,15 @@ export class SavedList {
 
   markFollowed(): void {
     this.#use(this.#store, (store) => store.markFollowed(this.key));
+  }
+
+  markWaited(): void {
+    this.#use(this.#store, (store) => store.markWaited(this.key));
+  }
+
+  /** How long ago a process began to wait for the daemon, or 0. */
+  waitedMs(): number {
+    return this.#use(this.#store, (store) => store.waitedMs(this.key)) ?? 0;
   }
 
   /** Whether there is a list that may have missed changes. */

@@ -146,7 +146,10 @@ export class SharedList extends Part {
   /** The caller keeps half of its time for the saved list. */
   async #waitForRestart(): Promise<void> {
     restartDeadline ??= this.#createdAt + RESTART_WAIT_MS;
+    const leftMs = RESTART_WAIT_MS - this.saved.waitedMs();
+    restartDeadline = Math.min(restartDeadline, performance.now() + leftMs);
     const deadline = Math.min(restartDeadline, this.#createdAt + this.session.http.timeoutMs / 2);
+    if (deadline === restartDeadline && msUntil(deadline)) this.saved.markWaited();
     await this.changed.until(() => this.version || this.error, msUntil(deadline));
   }
 
@@ -186,10 +189,10 @@ export class SharedLists {
   }
 
   #savedList(key: string): SavedList {
-    return new SavedList(this.session.http, key, (error) => this.#reportOnce(error));
+    return new SavedList(this.session.http, key, (error) => this.reportOnce(error));
   }
 
-  #reportOnce(cause: unknown): void {
+  reportOnce(cause: unknown): void {
     if (this.#hasReported) return;
     this.#hasReported = true;
     this.session.onError(new Error(`cannot use saved lists: ${toError(cause).message}`, { cause }));
