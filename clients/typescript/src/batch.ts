@@ -1,4 +1,5 @@
 // The format of batches and their limits, as in docs/reference/batches.md.
+import { wrongData } from "./arguments.js";
 import { Refused } from "./errors.js";
 import type { Data, Event } from "./values.js";
 import { decoder, encoder, type WireBatch } from "./wire.js";
@@ -25,8 +26,7 @@ export function borrowBytes(data: Data): Uint8Array {
 
 /** Why the event cannot be in a batch. */
 export function entryError(topic: Uint8Array, payload: Uint8Array): Error | undefined {
-  if (payload.BYTES_PER_ELEMENT !== 1)
-    return new TypeError("give a string or Uint8Array as payload");
+  if (payload?.BYTES_PER_ELEMENT !== 1) return wrongData(payload);
   if (topic.length <= TOPIC_BYTES_MAX && payload.length <= PAYLOAD_BYTES_MAX) return undefined;
   const sizes = `the topic has ${topic.length} bytes and the payload ${payload.length}`;
   return new RangeError(`${sizes}; use at most ${TOPIC_BYTES_MAX} and ${PAYLOAD_BYTES_MAX}`);

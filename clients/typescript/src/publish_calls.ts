@@ -1,6 +1,7 @@
 // Keeps the order of the calls of `publish`. One request is under way at a time.
 // A waiting call needs no timer, because all calls before it have earlier deadlines. So the queue
 // holds no call beyond its deadline.
+import { checkBytes } from "./arguments.js";
 import {
   entryBytes,
   entryError,
@@ -40,7 +41,8 @@ export class PublishCalls {
   publish(topic: string, data: Data, after: string[], signal?: AbortSignal): Promise<string> {
     const result = new Promise<string>((resolve, reject) => {
       // The caller may change its arrays while the call waits.
-      const payload = typeof data === "string" ? encoder.encode(data) : Uint8Array.from(data);
+      const payload =
+        typeof data === "string" ? encoder.encode(data) : Uint8Array.from(checkBytes(data));
       const { deadline } = this.session.http.limits();
       const call: Call = {
         topic,

@@ -9,6 +9,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
   readonly #unread: WireItem[] = []; // The daemon limits it.
   readonly #position = new Map<string, string>();
   #batch?: ReceivedBatch; // Its events change the position only when that is needed.
+  #missedCause = "";
 
   constructor(session: Session, filter: Filter) {
     const { topics, members, records, keys, services } = filter;
@@ -32,6 +33,16 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
     return [...this.#position.values()].join(",");
   }
 
+  /** False while the daemon is away or silent, and when the subscription has ended. */
+  get isConnected(): boolean {
+    return !this.error && !!this.session.id && !this.session.isSilent;
+  }
+
+  /** The cause of the last item "missed" that you have got, such as "daemon_restart", or "". */
+  get missedCause(): string {
+    return this.#missedCause;
+  }
+
   /** An abort loses no item, and leaves the subscription open. */
   async next({ signal }: Abortable = {}): Promise<IteratorResult<Item, undefined>> {
     for (;;) {
@@ -50,6 +61,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
         item.cursor = undefined; // It is only a part of the cursor: nobody should store it.
         if (item.type === "batch") this.#batch = new ReceivedBatch(item);
         const value = readItem(item);
+        if (value?.type === "missed") this.#missedCause = item.cause ?? "";
         if (value) return { done: false, value };
         continue;
       }

@@ -1,4 +1,5 @@
 // The daemon's JSON, where it differs from what applications get.
+import { checkBytes, wrongData } from "./arguments.js";
 import type {
   Check,
   Data,
@@ -22,7 +23,7 @@ export type WireBatch = Record<"subscription" | "life" | "publisher", string> &
     /** From the bytes after its line. */
     entries: [topic: string, payload: Uint8Array][];
   };
-export type WireItem = { subscription?: string; cursor?: string } & (
+export type WireItem = { subscription?: string; cursor?: string; cause?: string } & (
   | Extract<Item, { type: "gap" | "missed" | "member" }>
   | { type: "service"; kind: "changed" | "removed"; instance: WireInstance }
   | (Omit<Event, keyof Payload> & WirePayload)
@@ -53,7 +54,8 @@ export function joinBytes(pieces: Uint8Array[]): Uint8Array {
 }
 
 export function toBase64(data: Data): string {
-  const bytes = typeof data === "string" ? encoder.encode(data) : data;
+  if (typeof data !== "string" && !ArrayBuffer.isView(data)) throw wrongData(data);
+  const bytes = typeof data === "string" ? encoder.encode(data) : checkBytes(data);
   let letters = "";
   // In pieces, because a call takes a limited number of arguments.
   for (let at = 0; at < bytes.length; at += 8192) {
