@@ -10,7 +10,7 @@ module Grapevine
     # All lookups of a process share one wait for a daemon that may be restarting.
     def self.restart_deadline(proposed)
       @restart_wait = [Process.pid, proposed] unless @restart_wait&.first == Process.pid
-      [@restart_wait.last, proposed].min
+      @restart_wait[1] = [@restart_wait.last, proposed].min
     end
 
     # `load_at` is nil once it has had a list, or has looked for the saved one.
@@ -24,8 +24,7 @@ module Grapevine
       @lookup_count = @version = 0
       @saved = SavedList.new(@session.http, @wanted)
       @load_at = Support.deadline(LIST_SECONDS_MAX)
-      # The caller keeps half of its time for the saved list.
-      @hold_limit = Support.deadline([RESTART_SECONDS_MAX, *@session.http.timeout&.fdiv(2)].min)
+      @created_at = Support.now
     end
 
     def route = 'lookups'
@@ -85,8 +84,13 @@ module Grapevine
 
     # Postpones a saved list that may have missed a drain.
     def hold
+      begun = [@created_at, Support.now - @saved.waited_seconds].min
+      full = SharedList.restart_deadline(begun + RESTART_SECONDS_MAX)
+      # The caller keeps half of its time for the saved list.
+      deadline = [full, @created_at + @session.http.timeout.fdiv(2)].min
+      @saved.mark_waited if deadline == full && Support.now < full
       @session.change do
-        @load_at &&= SharedList.restart_deadline(@hold_limit)
+        @load_at &&= deadline
         @is_held = true
       end
     end

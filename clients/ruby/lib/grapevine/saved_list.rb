@@ -32,6 +32,7 @@ module Grapevine
       guarded do
         kept = item['is_whole'] ? {} : @instances.to_h.except(*item['removed'])
         @instances = kept.merge(by_key(item['changed']))
+        delete(wait_mark_path) if folder?
         @instances.empty? ? folder? && delete(path) : write
       end
     end
@@ -61,6 +62,15 @@ module Grapevine
     # Says that a process has followed the list until the daemon went.
     def mark_followed = guarded { File.write(mark_path, '') if @instances&.any? && folder? }
 
+    # Says that a process has begun the full wait for a restart, unless a list has just arrived.
+    # Appending nothing keeps the time of an earlier mark.
+    def mark_waited
+      guarded { File.write(wait_mark_path, '', mode: 'a') if !@instances && folder? }
+    end
+
+    # The age of that mark, or 0 without one.
+    def waited_seconds = guarded { folder? && age(wait_mark_path) } || 0
+
     # Whether there is a list that may have missed changes.
     def unfollowed?
       guarded { folder? && recent?(path, AGE_SECONDS_MAX) && !recent?(mark_path, MARK_SECONDS) }
@@ -86,11 +96,13 @@ module Grapevine
     def by_key(instances) = instances.to_h { |data| ["#{data['host_id']}/#{data['id']}", data] }
     def old?(status) = Time.now - status.mtime >= AGE_SECONDS_MAX
     def mark_path = "#{path}.followed"
+    def wait_mark_path = "#{path}.waited"
+    def recent?(file, seconds) = (age(file) || seconds) < seconds
 
-    def recent?(file, seconds)
-      Time.now - File.mtime(file) < seconds
+    def age(file)
+      Time.now - File.mtime(file)
     rescue Errno::ENOENT
-      false
+      nil
     end
 
     # It reads the token each time, because the token can be replaced.
@@ -147,12 +159,12 @@ module Grapevine
       nil # Another process was faster.
     end
 
-    # It spares files that no library has named, in case the folder has other uses.
+    # It spares all but lists: saved keys do not expire, and the folder may have other uses.
     def sweep
       SavedList.swept_by = Process.pid
       Dir.each_child(@folder) do |name|
         file = File.join(@folder, name)
-        File.delete(file) if name.b.match?(/\A\h{32}/) && old?(File.lstat(file))
+        File.delete(file) if name.b.match?(/\A\h{32,64}\.json/) && old?(File.lstat(file))
       rescue Errno::ENOENT
         next # Another process has renamed or deleted it.
       end
