@@ -259,6 +259,60 @@ class LibraryTest < Minitest::Test
     assert_equal 'word', events.first.text
   end
 
+  def test_the_end_of_a_child_flushes_its_publisher
+    events = @other.ready.subscribe('result')
+    publisher = @client.publisher
+    Process.wait(fork { publisher.publish('result', 'child') })
+    assert_equal 'child', events.first.text
+  end
+
+  def test_a_logger_can_publish_during_an_outage
+    Grapevine::Client.open(state: File::NULL, timeout: 0.2, logger: @log) do |client|
+      publisher = client.publisher
+      lock = Mutex.new
+      @log.define_singleton_method(:warn) do |line|
+        lock.synchronize { publisher.publish('logs', line) }
+        push(line) if line.include?('not published')
+      rescue Grapevine::Closed
+        nil # The test is over.
+      end
+      6.times { @log.warn('x' * (1 << 20)) }
+      assert_match(/the events 0 to/, @log.pop)
+    end
+  end
+
+  def test_a_blocked_logger_gets_1024_lines_and_a_note
+    gate = Queue.new
+    @log.define_singleton_method(:warn) { |line| push(line) && gate.pop }
+    log = Grapevine.const_get(:Log).new(@log)
+    Grapevine.const_get(:Support).thread('test') do
+      log.add('first')
+      @log.pop
+      1026.times { log.add(_1) }
+    end.join
+    gate.close
+    assert_match(/1023.*dropped/, Array.new(1025) { @log.pop }.last(2).join)
+    log.flush
+    assert_empty @log
+  end
+
+  def test_a_value_must_be_a_string
+    [true, 42, nil, { id: 7 }].product(%i[put publish ask]) do |value, call|
+      error = assert_raises(TypeError) { @client.public_send(call, 'k', value) }
+      assert_match(/pass a String/, error.message)
+    end
+  end
+
+  def test_the_first_write_deletes_old_lists_but_no_saved_keys
+    Dir.mktmpdir do |folder|
+      files = %w[json keys].map { "#{folder}/#{'a' * 64}.#{_1}" }
+      files.each { File.write(_1, '') && File.utime(0, 0, _1) }
+      @other.register('swept', port: 1)
+      with_lists(folder) { in_child { @client.lookup('swept').wait } }
+      assert_equal([false, true], files.map { File.exist?(_1) })
+    end
+  end
+
   def test_an_outbox_is_bounded
     { 'x' * 64 => 1024, 'x' * 1024 => 128 }.each do |entry, first_batch|
       outbox = Grapevine.const_get(:Outbox).new

@@ -9,7 +9,7 @@ require 'set'
 require 'socket'
 require 'uri'
 
-%w[values support hooks discovery port_owner connection http session stream parts registration
+%w[values support log hooks discovery port_owner connection http session stream parts registration
    balancer saved_list lookup followed_keys batch item_parser outbox sender publisher
    client].each do |file|
   require_relative "grapevine/#{file}"
@@ -19,5 +19,5 @@ end
 module Grapevine
   private_constant :Support, :Hooks, :PrivateSocket, :Discovery, :Connection, :Http, :Session
   private_constant :PortOwner, :Stream, :Link, :Balancer, :SavedList, :SharedList
-  private_constant :Batch, :ItemParser, :Outbox, :Sender
+  private_constant :Batch, :ItemParser, :Outbox, :Sender, :Log
 end

@@ -113,9 +113,12 @@ module Grapevine
 
     def delete(key) = if_present { on_key(:delete, 'state', key) }.then { nil }
 
-    # Sets a value, which expires after `ttl` if that is given.
+    # Sets a value, which expires after `ttl` if that is given. It waits up to a second until the
+    # followed keys of this client have the value.
     def put(key, value, ttl: nil)
-      change(key, value_base64: Support.base64(value), ttl_ms: ttl && Support.milliseconds(ttl))
+      deadline = @http.deadline
+      body = { value_base64: Support.base64(value), ttl_ms: ttl && Support.milliseconds(ttl) }
+      change(key, body).tap { |entry| wait_for_copies(entry, deadline) }
     end
 
     # Changes a counter.
@@ -149,6 +152,21 @@ module Grapevine
 
     def on_key(verb, map, key, body = nil) = request(verb, "#{map}/#{Support.escape(key)}", body)
     def change(key, body) = Entry.read(on_key(:put, 'state', key, body.compact))
+
+    def wait_for_copies(entry, deadline)
+      deadline = [deadline, Support.deadline(FollowedKeys::OWN_WRITE_SECONDS_MAX)].min
+      version = entry.version
+      @session.followed_keys.each do |copy|
+        until copy.wait_for_version(entry.key, version) || Support.now >= deadline
+          # Versions have no order, and the copy may have skipped this one.
+          path = "state/#{Support.escape(entry.key)}"
+          version = if_present { @http.once('GET', path, deadline:)['version'] }
+        end
+        break if Support.now >= deadline
+      end
+    rescue Error
+      nil # The write has succeeded, so a failed read ends only this wait.
+    end
 
     # Reads the further pages of a set, which can be deleted or replaced meanwhile.
     def whole(page, deadline)

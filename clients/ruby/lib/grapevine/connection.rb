@@ -22,6 +22,9 @@ module Grapevine
 
     def open? = !@io.nil?
 
+    # Whether the last request was written completely. Otherwise it has had no effect.
+    def sent? = @is_sent
+
     def open(discovery)
       return @io = connect(Addrinfo.unix(endpoint.socket)) if endpoint.socket
 
@@ -107,10 +110,12 @@ module Grapevine
     end
 
     def write(bytes)
+      @is_sent = false
       until bytes.empty?
         count = patiently { @io.write_nonblock(bytes, exception: false) }
         bytes = bytes.byteslice(count..)
       end
+      @is_sent = true
     rescue Errno::EPIPE, Errno::ECONNRESET
       nil # The daemon refuses a large body without reading it. Its answer may be readable.
     end

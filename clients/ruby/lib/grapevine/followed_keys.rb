@@ -3,6 +3,10 @@
 module Grapevine
   # A copy of the keys below a prefix. Reads use whole keys, and do not wait for the daemon.
   class FollowedKeys < Part
+    # All libraries have these values: see clients/conformance/README.md.
+    OWN_WRITE_SECONDS_MAX = 1
+    OWN_WRITE_CHECK_SECONDS = 0.02
+
     # Waits for the present values.
     def initialize(session, prefix)
       super(session, { prefix: })
@@ -36,6 +40,13 @@ module Grapevine
     def changes(timeout: nil) = wait_until(Support.deadline(timeout)) { poll } || []
 
     def route = 'keys' # :nodoc:
+
+    # Waits briefly. Nil if that version is still to arrive. The version nil means a deletion.
+    def wait_for_version(key, version) # :nodoc:
+      @session.wait(Support.deadline(OWN_WRITE_CHECK_SECONDS)) do
+        !key.start_with?(@wanted['prefix'].to_s) || stale? || @current[key]&.version == version
+      end
+    end
 
     def deliver(item) # :nodoc:
       super

@@ -28,6 +28,7 @@ module Grapevine
     def start_afresh
       @lock = Monitor.new
       @closing = @lock.new_cond
+      @log = Log.new(@logger)
       @idle = []
       @busy = {} # By connection: whether the session uses it.
     end
@@ -68,12 +69,12 @@ module Grapevine
       connection = check_out(for_session)
       connection.deadline = deadline
       connection.open(@discovery) unless connection.open?
-      sent = true
       status = connection.request(method, path, content, media_type)
       result = status < 300 ? yield(connection) : refusal_of(status, connection)
       is_complete = true
       status < 300 ? result : raise(result)
     rescue *Connection::ERRORS, JSON::ParserError => e
+      sent = connection&.sent?
       check_open unless sent
       raise Unavailable.new("no answer from the daemon: #{e.message[0, 200]}", sent: sent == true)
     ensure
@@ -113,12 +114,8 @@ module Grapevine
       @lock.synchronize { Support.wait(@closing, Support.deadline(seconds)) { @closed } }
     end
 
-    def log(message)
-      @logger ? @logger.warn("grapevine: #{message}") : warn("grapevine: #{message}")
-    rescue StandardError => e
-      warn("grapevine: #{message} (the logger has raised #{e.class})") if @logger
-    end
-
+    def log(message) = @log.add(message)
+    def flush_log = @log.flush
     def log_once(subject, message) = @logged.add?(subject) && log(message)
 
     private

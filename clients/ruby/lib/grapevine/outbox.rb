@@ -17,6 +17,7 @@ module Grapevine
     end
 
     def empty? = @entries.empty?
+    def failures? = @failures.any?
     def fits?(entry) = @bytes + entry.bytesize <= BYTES_MAX || empty?
     def added_count = @taken_count + @entries.size
 

@@ -47,12 +47,11 @@ module Grapevine
     def finish = update { @is_closed = true } # :nodoc:
 
     def wait_for_answers # :nodoc:
-      return if Thread.current == @thread # It runs the logger.
-
       @lock.synchronize do
         count = @outbox.added_count
         @changed.wait(@lock) until @done_count >= count
       end
+      @session.http.flush_log if @outbox.failures?
     end
 
     # The child of a fork leaves the buffered events to its parent.

@@ -10,7 +10,7 @@ module Grapevine
     include Support::Opaque
 
     GRACE_SECONDS = 2 # A daemon that works answers within this time.
-    JOIN_SECONDS_MAX = 1 # Only a resolver or a logger that blocks can take that long.
+    JOIN_SECONDS_MAX = 1 # Only a resolver that blocks can take that long.
 
     # The id is nil while there is no stream. After `start_deadline`, no new part waits for the
     # first attempt to connect.
@@ -52,6 +52,7 @@ module Grapevine
     def wait(deadline, &block) = lock.synchronize { Support.wait(changed, deadline, &block) }
     def trouble = failure&.message || 'the daemon does not answer'
     def shared_parts = lock.synchronize { @shared.values }
+    def followed_keys = @parts.values.grep(FollowedKeys)
     def waiting_parts? = @has_waiting_parts
     def has?(part) = @parts.key?(part.link.name)
     def part_named(name) = @parts[name]
@@ -148,6 +149,7 @@ module Grapevine
       lambda do
         wait_for_deletions(parts, deadline)
         @publishers.each(&:wait_for_answers)
+        http.flush_log
       end
     end
 
@@ -155,6 +157,7 @@ module Grapevine
       @publishers.each(&:finish).each(&:wait_for_answers)
     ensure
       close_parts(error)
+      http.flush_log
     end
 
     # The other public methods are for the Stream.
@@ -225,7 +228,7 @@ module Grapevine
       end
       return unless wait_for_deletions(@parts.values, deadline)
 
-      @thread&.join(JOIN_SECONDS_MAX) unless Thread.current == @thread
+      @thread&.join(JOIN_SECONDS_MAX)
     end
 
     def insert(part)

@@ -16,9 +16,14 @@ module Grapevine
     def milliseconds(seconds) = (seconds * 1000).ceil
     def pause_after(failures) = failures > 4 ? 0.5 : 0.02 * (2**failures)
     def escape(text) = URI.encode_www_form_component(text.to_s.b).gsub('+', '%20')
-    def base64(bytes) = [bytes].pack('m0')
     def text(bytes) = bytes.dup.force_encoding(Encoding::UTF_8).scrub
     def bytes_at(data, key) = data["#{key}_base64"]&.unpack1('m') || data[key]&.b
+
+    def base64(bytes)
+      return [bytes].pack('m0') if bytes.respond_to?(:to_str)
+
+      raise TypeError, "got a value of the class #{bytes.class}; pass a String, such as its to_json"
+    end
 
     def record(items)
       items.to_h { |item| [item['key'], bytes_at(item, 'value')&.then { |bytes| text(bytes) }] }
@@ -46,9 +51,12 @@ module Grapevine
       Thread.new do
         Thread.current.name = name
         Thread.current.thread_variable_set(:fork_safe, true) # Otherwise Puma warns of it.
+        Thread.current.thread_variable_set(:grapevine, true)
         Thread.handle_interrupt(Object => :immediate) { work.call }
       end
     end
+
+    def own_thread? = Thread.current.thread_variable?(:grapevine)
 
     # With a block: yields the resource, and closes it with the exception that has ended the block.
     def scoped(resource)
