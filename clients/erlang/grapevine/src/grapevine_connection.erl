@@ -84,14 +84,16 @@ exchange(Request, IsOfCaller, #state{endpoint = #{url := Url}} = State) ->
 
 %% An answer that breaks the protocol raises an error. Its values are left out of the message.
 attempt(Fun, What, Url, WasSent) ->
-    Fail = fun(Reason) ->
+    Fail = fun(Reason, IsSent) ->
         {unavailable, Details} = unavailable("~s the daemon at ~ts: ~0tp", [What, Url, Reason]),
-        {error, {unavailable, Details#{was_sent := WasSent}}}
+        {error, {unavailable, Details#{was_sent := IsSent}}}
     end,
     try Fun()
     catch
-        throw:{network, Reason} -> Fail(Reason);
-        _:_:Stack -> Fail({unexpected_data, [{M, F} || {M, F, _, _} <- lists:sublist(Stack, 2)]})
+        throw:{network, Reason} -> Fail(Reason, WasSent);
+        throw:{not_sent, Reason} -> Fail(Reason, false);
+        _:_:Stack ->
+            Fail({unexpected_data, [{M, F} || {M, F, _, _} <- lists:sublist(Stack, 2)]}, WasSent)
     end.
 
 exchange(stream, #state{client = Client, socket = Socket} = State) ->
@@ -113,6 +115,8 @@ send({Method, Path, Body, Extra}, #state{overlay = Overlay} = State) ->
 
 answer(Socket, #{status := Status} = Head) ->
     Text = iolist_to_binary(grapevine_http:fold_body(fun(B, A) -> [A, B] end, [], Socket, Head)),
+    IsLast = string:equal(maps:get('Connection', Head, <<>>), <<"close">>, true),
+    _ = [grapevine_http:close(Socket) || IsLast],
     Body =
         case binary:match(maps:get('Content-Type', Head, <<>>), <<"json">>) of
             _ when Text =:= <<>> -> null;

@@ -1,5 +1,6 @@
 %% @private
-%% HTTP/1.1 on a passive socket. Failures are thrown as `{network, Reason}'.
+%% HTTP/1.1 on a passive socket. Failures are thrown as `{network, Reason}', or as
+%% `{not_sent, Reason}' if a request was not written completely.
 %%
 %% `httpc' is not used: it repeats requests by itself, and does not say whether one was sent.
 -module(grapevine_http).
@@ -18,6 +19,8 @@
 
 -define(PIECE_BYTES_MAX, (1 bsl 20)).
 -define(HEADER_BYTES_MAX, 65536).
+% By default, the send buffer of a socket on Linux has at least this size.
+-define(SINGLE_WRITE_BYTES_MAX, 16384).
 
 -spec connect(grapevine_discovery:endpoint(), limit()) -> socket().
 connect(#{url := <<"unix:", Path/binary>>, token := Token}, Timeout) ->
@@ -43,7 +46,9 @@ connect(#{url := Url, token := Token, token_file := TokenFile, ca := Ca}, Timeou
     [_, Authority | _] = string:lexemes(Url, "/"),
     #socket{module = Module, socket = Socket, host = Authority, prefix = Prefix, token = Token}.
 
-options() -> [binary, {active, false}, {buffer, ?HEADER_BYTES_MAX}, {send_timeout_close, true}].
+options() ->
+    Sending = [{send_timeout_close, true}, {low_watermark, 0}, {high_watermark, 1}],
+    [binary, {active, false}, {buffer, ?HEADER_BYTES_MAX} | Sending].
 
 inet_of(gen_tcp) -> inet;
 inet_of(ssl) -> ssl.
@@ -111,7 +116,7 @@ is_usable(#socket{module = Module, socket = Socket}) ->
 
 %% Returns the head of the answer. The caller must read the body with `fold_body/4'.
 -spec send(socket(), binary(), iodata(), body(), limit()) -> head().
-send(#socket{module = Module, token = Token} = Socket, Method, Path, Content, Timeout) ->
+send(#socket{token = Token} = Socket, Method, Path, Content, Timeout) ->
     {Type, Body} =
         case Content of
             {binary, Bytes} -> {"application/octet-stream", Bytes};
@@ -123,11 +128,25 @@ send(#socket{module = Module, token = Token} = Socket, Method, Path, Content, Ti
         ["\r\nAccept: application/json\r\nContent-Type: ", Type],
         ["\r\nContent-Length: ", integer_to_binary(byte_size(Body)), "\r\n\r\n", Body]
     ],
-    must((inet_of(Module)):setopts(Socket#socket.socket, [{send_timeout, max(1, left(Timeout))}])),
-    must(Module:send(Socket#socket.socket, Request)),
+    write(Socket, iolist_to_binary(Request), Timeout),
     {http_response, _, Status, _} = read(Socket, http_bin, 0, Timeout),
     Head = headers(Socket, #{status => Status, timeout => Timeout}),
     Head#{is_empty => Method =:= <<"HEAD">> orelse Status =:= 204 orelse Status =:= 304}.
+
+%% OTP queues what the kernel does not accept at once, and reports success. With our watermarks,
+%% a second write waits until that queue is empty, and so gets its error.
+write(#socket{module = Module, socket = Socket}, Bytes, Timeout) ->
+    Pieces =
+        case byte_size(Bytes) of
+            Size when Size =< ?SINGLE_WRITE_BYTES_MAX -> [Bytes];
+            Size -> tuple_to_list(split_binary(Bytes, Size - 1))
+        end,
+    try
+        must((inet_of(Module)):setopts(Socket, [{send_timeout, max(1, left(Timeout))}])),
+        lists:foreach(fun(Piece) -> must(Module:send(Socket, Piece)) end, Pieces)
+    catch
+        throw:{network, Reason} when Reason =/= timeout -> throw({not_sent, Reason})
+    end.
 
 %% Keeps only the headers that OTP knows, whose names are atoms.
 headers(Socket, #{timeout := Timeout} = Head) ->
