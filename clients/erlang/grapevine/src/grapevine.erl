@@ -49,6 +49,9 @@
 
 -define(IS_COUNT(N), (is_integer(N) andalso N >= 0 andalso N < 1 bsl 31)).
 -define(IS_TIMEOUT(T), (T =:= infinity orelse ?IS_COUNT(T))).
+% All libraries have these values: see clients/conformance/README.md.
+-define(OWN_WRITE_MS_MAX, 1000).
+-define(OWN_WRITE_CHECK_MS, 20).
 
 %% The client
 
@@ -138,7 +141,9 @@ post_events(Client, Kind, Path, Body) ->
     end.
 
 %% @doc Follows `topics', `members', `records', `keys' and `services'. With none: all events.
--spec subscribe(client(), #{atom() => term()}) -> result(part()).
+%% A list means those topics.
+-spec subscribe(client(), #{atom() => term()} | [binary()]) -> result(part()).
+subscribe(Client, Topics) when is_list(Topics) -> subscribe(Client, #{topics => Topics});
 subscribe(Client, Options) ->
     Has = fun(Key) -> not lists:member(maps:get(Key, Options, false), [false, []]) end,
     Wanted = (maps:without([keys, from_oldest | [cursor || not has_cursor(Options)]], Options))#{
@@ -360,9 +365,34 @@ pages(_, Replacement, _, _) -> {ok, Replacement}.
 -spec put(client(), binary(), iodata()) -> result(entry()).
 put(Client, Key, Value) -> put(Client, Key, Value, #{}).
 
+%% @doc Waits up to a second until the followed keys of this client have the value.
 -spec put(client(), binary(), iodata(), #{ttl_ms => pos_integer()}) -> result(entry()).
 put(Client, Key, Value, Options) ->
-    on_key(Client, put, Key, Options#{value_base64 => to_base64(Value)}).
+    Begun = now_ms(),
+    map(on_key(Client, put, Key, Options#{value_base64 => to_base64(Value)}), fun(Entry) ->
+        case grapevine_client:call(Client, {copies_of, Key}) of
+            {ok, [_ | _] = Copies} ->
+                Deadline = now_ms() + min(?OWN_WRITE_MS_MAX, time_left(Client, Begun)),
+                wait_for_copies(Copies, Key, map_get(version, Entry), Deadline);
+            _ -> ok
+        end,
+        Entry
+    end).
+
+wait_for_copies([], _, _, _) -> ok;
+wait_for_copies([{Client, _, _} = Copy | Others] = Copies, Key, Version, Deadline) ->
+    Wait = {wait, {version, Key, Version}, min(?OWN_WRITE_CHECK_MS, grapevine_time:left(Deadline))},
+    IsBehind = grapevine_keys:is_current(Copy) andalso call_part(Copy, Wait) =:= {error, timeout},
+    % Versions have no order, and the copy may have skipped this one.
+    Read = {request, {<<"GET">>, <<"state/", (escape(Key))/binary>>, <<>>, {until, Deadline}}},
+    case IsBehind andalso now_ms() < Deadline andalso grapevine_client:call(Client, Read) of
+        false -> wait_for_copies(Others, Key, Version, Deadline);
+        {ok, #{<<"version">> := Present}} -> wait_for_copies(Copies, Key, Present, Deadline);
+        {error, {refused, #{status := 404, field := <<"key">>}}} ->
+            wait_for_copies(Copies, Key, absent, Deadline);
+        % The write has succeeded, so a failed read ends only this wait.
+        _ -> ok
+    end.
 
 %% @doc Changes a counter.
 -spec add(client(), binary(), integer()) -> result(entry()).

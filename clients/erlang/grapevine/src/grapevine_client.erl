@@ -11,7 +11,7 @@
 -export([call/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2, format_status/1]).
 
--include_lib("kernel/include/logger.hrl").
+-include("grapevine_log.hrl").
 
 -import(grapevine_values, [unavailable/2]).
 
@@ -102,7 +102,7 @@ terminate(Reason, #state{publishers = Publishers} = Running) ->
     lists:foreach(fun kill/1, Idle ++ maps:keys(Busy)),
     Cut = {unavailable, #{message => <<"the client was stopped">>, was_sent => true}},
     _ = [reply(From, {error, Cut}) || {call, From} <- maps:values(Busy)],
-    ok.
+    grapevine_log:flush().
 
 %% Keeps payloads and the headers of checks out of crash reports.
 -spec format_status(gen_server:format_status()) -> gen_server:format_status().
@@ -122,7 +122,7 @@ finish_publishers(Deadline, State) ->
             finish_publishers(Deadline, run_jobs(call(Request, From, State)));
         Message when Left =/= 0 -> finish_publishers(Deadline, run_jobs(info(Message, State)))
     after Left ->
-        ?LOG_ERROR("grapevine: the client ends before its publishers have sent all events"),
+        ?LOG_LATER(error, "the client ends before its publishers have sent all events", []),
         State
     end.
 
@@ -131,13 +131,20 @@ finish_jobs(Deadline, State) ->
     receive
         {done, _, _, _, _} = Message -> finish_jobs(Deadline, run_jobs(info(Message, State)))
     after grapevine_time:left(Deadline) ->
-        ?LOG_WARNING("grapevine: the daemon does not answer; instances may count as crashed"),
+        ?LOG_LATER(warning, "the daemon does not answer; instances may count as crashed", []),
         State
     end.
 
 timeout(#state{settings = #{timeout := Timeout}}) -> Timeout.
 
 call(timeout, From, State) -> reply(From, {ok, timeout(State)}, State);
+call({copies_of, Key}, From, #state{parts = Parts} = State) ->
+    Copies = [
+        Handle
+     || #{keys := _, handle := Handle, wanted := #{prefix := Prefix}} <- maps:values(Parts),
+        grapevine_keys:is_below(Key, Prefix)
+    ],
+    reply(From, {ok, Copies}, State);
 call({request, Request}, From, State) -> dispatch(Request, {call, From}, State);
 call({publisher, Post}, {Owner, _} = From, #state{publishers = Others} = State) ->
     Client = self(),
@@ -285,7 +292,7 @@ drop(Error, #state{stream = Stream, pause_ms = Pause} = State) ->
     _ = [kill(Stream) || is_pid(Stream)],
     grapevine_list:end_stream(State#state.freshness),
     Text = grapevine:format_error(Error),
-    _ = [?LOG_WARNING("grapevine: ~ts (trying again)", [Text]) || Error =/= State#state.failure],
+    _ = [?LOG_LATER(warning, "~ts (trying again)", [Text]) || Error =/= State#state.failure],
     erlang:send_after(Pause, self(), open_stream),
     State#state{
         stream = waiting, session = none, freshness = none, failure = Error, is_tried = true,
@@ -302,7 +309,7 @@ attempt_failed(_, State) ->
 start_answer(Name, Fun, Query, #state{busy = Busy} = State) ->
     case length([Name || {query, Of} <- maps:values(Busy), Of =:= Name]) of
         ?RUNNING_QUERIES_MAX ->
-            ?LOG_ERROR("grapevine: a query gets no answer: ~b are running", [?RUNNING_QUERIES_MAX]),
+            ?LOG_LATER(error, "a query gets no answer: ~b are running", [?RUNNING_QUERIES_MAX]),
             State;
         _ ->
             Client = self(),
@@ -356,7 +363,7 @@ load_saved(Name, #state{parts = Parts} = State) when is_map_key(Name, Parts) ->
         {Item, Saved} ->
             Next = store(Name, Source#{saved := Saved, held := Item}, State),
             % The caller keeps half of its time for the saved list.
-            case min(grapevine_saved:hold_ms(Saved), timeout(State) div 2) of
+            case grapevine_saved:hold(Saved, timeout(State) div 2) of
                 0 -> take_held(Name, Next);
                 Time -> erlang:send_after(Time, self(), {take_held, Name}), Next
             end
@@ -577,7 +584,7 @@ end_refused({add, Name, {_, _}}, #{owner := Owner} = Part, Error, State) ->
     remove(Name, [], none, store(Name, grapevine_part:finish(Error, Owner, Part), State));
 end_refused({_, Name, From}, Part, Error, State) ->
     Text = grapevine:format_error(Error),
-    _ = [?LOG_ERROR("grapevine: a part has ended: ~ts", [Text]) || From =:= none],
+    _ = [?LOG_LATER(error, "a part has ended: ~ts", [Text]) || From =:= none],
     ets:insert(State#state.table, {Name, {error, Error}}),
     Next = store(Name, grapevine_part:finish(Error, pid_of(From), Part), State),
     delete(Name, Part, [], none, Next).

@@ -6,9 +6,10 @@
 -module(grapevine_keys).
 
 -export([new/0, take/4, first/1, changes/1, delete/2, get/2, entries/1, is_current/1]).
+-export([is_below/2, version/2]).
 -export_type([keys/0]).
 
--include_lib("kernel/include/logger.hrl").
+-include("grapevine_log.hrl").
 
 -type entries() :: #{binary() => grapevine:entry()}.
 -type keys() :: #{
@@ -29,7 +30,7 @@ take(#{type := keys} = Item, Stream, {_, Table, Name}, #{current := Old} = Keys)
     ets:insert(Table, [{{Name, stream}, Stream} | Rows]),
     Keys#{current := maps:merge(maps:without(Gone, Old), Changed), first := ok};
 take(#{type := stale, error := Error}, _, {_, Table, Name}, #{first := ok} = Keys) ->
-    ?LOG_WARNING("grapevine: followed keys are stale: ~ts", [grapevine:format_error(Error)]),
+    ?LOG_LATER(warning, "followed keys are stale: ~ts", [grapevine:format_error(Error)]),
     ets:insert(Table, {{Name, stream}, none}),
     Keys;
 take(#{type := stale, error := Error}, _, _, Keys) -> Keys#{first := {error, Error}};
@@ -38,6 +39,15 @@ take(_, _, _, Keys) -> Keys.
 %% Whether the first values have arrived, or why they have not.
 -spec first(keys()) -> none | ok | {error, grapevine:error()}.
 first(#{first := First}) -> First.
+
+%% The prefix is as the application has given it, and the daemon may still refuse it.
+-spec is_below(binary(), term()) -> boolean().
+is_below(Key, Prefix) when is_atom(Prefix) -> is_below(Key, atom_to_binary(Prefix));
+is_below(Key, Prefix) ->
+    is_binary(Prefix) andalso binary:longest_common_prefix([Key, Prefix]) =:= byte_size(Prefix).
+
+-spec version(binary(), keys()) -> binary() | absent.
+version(Key, #{current := Current}) -> maps:get(version, maps:get(Key, Current, #{}), absent).
 
 %% What differs from the last call.
 -spec changes(keys()) -> {none | {ok, grapevine:item()}, keys()}.

@@ -12,7 +12,9 @@
 -export_type([part/0, condition/0]).
 
 -type part() :: #{atom() => term()}.
--type condition() :: next | values | problem | drain | deletion | {count, non_neg_integer()}.
+-type condition() ::
+    next | values | problem | drain | deletion | {count, non_neg_integer()}
+    | {version, Key :: binary(), binary() | absent}.
 
 -spec new(grapevine:part(), reference() | none, map()) -> part().
 new(Handle, Monitor, Given) ->
@@ -86,6 +88,11 @@ outcome(values, #{keys := Keys} = Part) ->
         First -> {First, Part}
     end;
 outcome(problem, #{keys := Keys} = Part) -> {grapevine_keys:first(Keys), Part};
+outcome({version, Key, Version}, #{keys := Keys} = Part) ->
+    case grapevine_keys:version(Key, Keys) of
+        Version -> {ok, Part};
+        _ -> {none, Part}
+    end;
 outcome(drain, #{is_asked_to_end := true} = Part) -> {ok, Part};
 outcome(deletion, #{is_deleted := true, wanted := #{name := Name}} = Part) -> {{ok, Name}, Part};
 outcome({count, Wanted}, #{count := Count} = Part) when Count >= Wanted -> {ok, Part};

@@ -4,10 +4,10 @@
 -behaviour(gen_server).
 
 -export([publish/3, flush/1, close/1]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2, format_status/1]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2, format_status/1]).
 -export_type([failure/0]).
 
--include_lib("kernel/include/logger.hrl").
+-include("grapevine_log.hrl").
 
 %% A publisher numbers its events from 0. With `was_sent' they may have been published.
 -type failure() :: #{
@@ -83,6 +83,10 @@ handle_info({'DOWN', _, process, _, _}, State) -> advance(refuse_more(State));
 handle_info(_, State) -> {noreply, State}.
 
 %% @private
+-spec terminate(term(), #state{}) -> ok.
+terminate(_, _) -> grapevine_log:flush().
+
+%% @private
 %% Keeps payloads out of crash reports.
 -spec format_status(gen_server:format_status()) -> gen_server:format_status().
 format_status(Status) ->
@@ -129,7 +133,7 @@ refuse_more(#state{blocked = Blocked} = State) ->
     State#state{is_closed = true, blocked = queue:new()}.
 
 fail(Failure, #state{outbox = Outbox} = State) ->
-    ?LOG_ERROR("grapevine: ~ts", [grapevine:format_error({publish_failed, [Failure]})]),
+    ?LOG_LATER(error, "~ts", [grapevine:format_error({publish_failed, [Failure]})]),
     State#state{outbox = grapevine_outbox:add_failure(Failure, Outbox)}.
 
 unsent({unavailable, Details}) -> {unavailable, Details#{was_sent := false}};

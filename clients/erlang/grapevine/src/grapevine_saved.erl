@@ -5,11 +5,11 @@
 %% They do not fail: the first failure of a node is logged.
 -module(grapevine_saved).
 
--export([new/2, save/2, erase/1, load/1, touch/1, mark_followed/1, hold_ms/1]).
+-export([new/2, save/2, erase/1, load/1, touch/1, mark_followed/1, hold/2]).
 -export_type([saved/0]).
 
 -include_lib("kernel/include/file.hrl").
--include_lib("kernel/include/logger.hrl").
+-include("grapevine_log.hrl").
 
 -compile({no_auto_import, [erase/1]}).
 
@@ -42,6 +42,7 @@ save(#{is_whole := IsWhole, removed := Removed, json := Changed}, Saved) ->
     Kept = if IsWhole; Old =:= unknown -> #{}; true -> maps:without(Removed, Old) end,
     Next = Saved#saved{instances = maps:merge(Kept, by_key(Changed)), is_from_daemon = true},
     ok = guarded(fun() -> write(Next) end, ok),
+    _ = guarded(fun() -> [delete(wait_mark_path(Next)) || has_folder(Next#saved.folder)] end, []),
     Next.
 
 -spec erase(saved()) -> saved().
@@ -80,17 +81,37 @@ mark_followed(#saved{is_from_daemon = true, instances = All} = Saved) when map_s
 mark_followed(_) -> ok.
 
 %% How long a loaded list must wait for the daemon, because it may have missed a drain. All lookups
-%% of a node share one such wait.
--spec hold_ms(saved()) -> non_neg_integer().
-hold_ms(#saved{created_at = CreatedAt} = Saved) ->
+%% of a node share one such wait. Unless `LimitMs' shortens it, it leaves a mark for later nodes.
+-spec hold(saved(), LimitMs :: non_neg_integer()) -> non_neg_integer().
+hold(#saved{created_at = CreatedAt} = Saved, LimitMs) ->
     Now = os:system_time(second),
     case guarded(fun() -> status(mark_path(Saved)) end, none) of
         #file_info{mtime = Time} when Now - Time < ?MARK_SECONDS -> 0;
         _ ->
-            Deadline = persistent_term:get({?MODULE, restart}, CreatedAt + ?RESTART_WAIT_MS),
+            Begun = grapevine_time:now_ms() - guarded(fun() -> waited_ms(Saved) end, 0),
+            Own = min(CreatedAt, Begun) + ?RESTART_WAIT_MS,
+            Deadline = min(Own, persistent_term:get({?MODULE, restart}, Own)),
             persistent_term:put({?MODULE, restart}, Deadline),
-            max(0, Deadline - grapevine_time:now_ms())
+            Left = max(0, Deadline - grapevine_time:now_ms()),
+            _ = [guarded(fun() -> mark_waited(Saved) end, ok) || Left > 0, Left =< LimitMs],
+            min(Left, LimitMs)
     end.
+
+%% OTP gives the time of a file in whole seconds. Rounding it up ends no wait early.
+waited_ms(Saved) ->
+    case status(wait_mark_path(Saved)) of
+        #file_info{mtime = Time} -> os:system_time(millisecond) - 1000 * (Time + 1);
+        none -> 0
+    end.
+
+mark_waited(Saved) ->
+    Path = wait_mark_path(Saved),
+    case file:write_file(Path, <<>>, [raw, exclusive]) of
+        {error, eexist} -> ok;
+        Result -> must(Result, Path)
+    end.
+
+wait_mark_path(Saved) -> <<(path(Saved))/binary, ".waited">>.
 
 mark_path(Saved) -> <<(path(Saved))/binary, ".followed">>.
 
@@ -167,12 +188,12 @@ make_folder(Folder) ->
         Error -> Error
     end.
 
-%% It spares files that no library has named, in case the folder has other uses.
+%% It spares all but lists: saved keys do not expire, and the folder may have other uses.
 sweep(Folder) ->
     [
         delete(Path)
      || Name <- must(file:list_dir(Folder), Folder),
-        re:run(Name, "^[0-9a-f]{32}", [unicode]) =/= nomatch,
+        re:run(Name, "^[0-9a-f]{32,64}[.]json", [unicode]) =/= nomatch,
         Path <- [filename:join(Folder, Name)],
         #file_info{} = Status <- [status(Path)],
         is_old(Status)
@@ -204,8 +225,8 @@ guarded(Work, Otherwise) ->
     try Work()
     catch
         Class:Why ->
-            Text = "grapevine: cannot use saved lists: ~ts",
-            _ = [?LOG_WARNING(Text, [describe(Class, Why)]) || is_first(failure)],
+            Text = describe(Class, Why),
+            _ = [?LOG_LATER(warning, "cannot use saved lists: ~ts", [Text]) || is_first(failure)],
             Otherwise
     end.
 

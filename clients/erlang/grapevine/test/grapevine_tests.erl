@@ -4,6 +4,8 @@
 -include_lib("eunit/include/eunit.hrl").
 -include_lib("kernel/include/file.hrl").
 
+-export([log/2]).
+
 -define(PATIENCE_MS, 40000).
 
 json_test() ->
@@ -29,6 +31,14 @@ an_outbox_is_bounded_test() ->
     {Kept, _} = grapevine_outbox:take_failures(Failed),
     ?assertMatch(#{first := 2046, last := 2048, was_sent := true}, lists:last(Kept)).
 
+a_blocked_log_keeps_1024_lines_and_a_note_test() ->
+    Test = self(),
+    grapevine_log:later(fun() -> Test ! {writer, self()}, timer:sleep(infinity) end),
+    {writer, Writer} = message(),
+    [grapevine_log:later(fun() -> ok end) || _ <- lists:seq(1, 1026)],
+    ?assertEqual({message_queue_len, 1025}, process_info(Writer, message_queue_len)),
+    exit(Writer, kill).
+
 daemon_test_() ->
     Tests = [
         fun credit_limits_the_mailbox/1, fun a_lookup_without_credit_keeps_one_item/1,
@@ -38,7 +48,9 @@ daemon_test_() ->
         fun the_token_is_hidden/1, fun dropped_lookups_keep_no_memory/1,
         fun a_refusal_ends_all_equal_lookups/1, fun a_killed_caller_ends_only_its_waiting/1,
         fun the_timeout_bounds_each_call/1, fun only_a_sound_saved_list_is_used/1,
-        fun a_publisher_flushes_and_ends_with_its_owner/1
+        fun a_publisher_flushes_and_ends_with_its_owner/1, fun a_list_means_those_topics/1,
+        fun a_log_handler_can_publish_during_an_outage/1, fun a_huge_request_is_refused/1,
+        fun a_partly_written_request_is_repeated/1
     ],
     Start = fun() ->
         ok = logger:set_primary_config(level, critical),
@@ -64,6 +76,52 @@ a_publisher_flushes_and_ends_with_its_owner(Options) ->
     monitor(process, Publisher),
     ?assertMatch({'DOWN', _, process, Publisher, _}, message()),
     [{ok, #{payload := <<N>>}} = grapevine:next(Events, ?PATIENCE_MS) || N <- "abcdef"].
+
+a_list_means_those_topics(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Events} = grapevine:subscribe(Client, [<<"a">>]),
+    [{ok, _} = grapevine:publish(Client, Topic, "") || Topic <- [<<"other">>, <<"a">>]],
+    ?assertMatch({ok, #{topic := <<"a">>}}, grapevine:next(Events, ?PATIENCE_MS)).
+
+%% The callback of a handler of `logger'.
+log(#{meta := #{mfa := {Module, _, _}}}, #{config := Handle}) -> Handle(Module).
+
+a_log_handler_can_publish_during_an_outage(_) ->
+    {ok, Client} = grapevine:start_link(#{state => "/dev/null", timeout => 200}),
+    {ok, Publisher} = grapevine:publisher(Client),
+    Test = self(),
+    Fill = fun(_) -> grapevine_publisher:publish(Publisher, <<"logs">>, <<0:(8 bsl 20)>>) end,
+    Handle = fun(Module) -> Test ! {Module, lists:map(Fill, [1, 2, 3])} end,
+    Modules = [grapevine_client, grapevine_publisher],
+    ok = logger:add_handler(to_bus, ?MODULE, #{config => Handle}),
+    ok = logger:set_module_level(Modules, warning),
+    try
+        {ok, _} = grapevine:subscribe(Client, #{}),
+        [receive {Each, Results} -> ?assertEqual([ok, ok, ok], Results) end || Each <- Modules]
+    after
+        logger:unset_module_level(Modules),
+        logger:remove_handler(to_bus)
+    end,
+    grapevine:stop(Client).
+
+a_huge_request_is_refused(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    ?assertMatch({error, {refused, _}}, grapevine:publish(Client, <<"t">>, <<0:(64 bsl 20)>>)).
+
+a_partly_written_request_is_repeated(#{state := State}) ->
+    Path = filename:join(State, "cut"),
+    {ok, Listener} = gen_tcp:listen(0, [{ifaddr, {local, Path}}, {active, false}]),
+    {ok, Client} = grapevine:start_link(#{url => ["unix:", Path], overlay => "o"}),
+    spawn_link(fun() -> grapevine:publish(Client, <<"t">>, <<0:(8 bsl 20)>>) end),
+    [
+        begin
+            {ok, Socket} = gen_tcp:accept(Listener, ?PATIENCE_MS),
+            {ok, "POST"} = gen_tcp:recv(Socket, 4),
+            gen_tcp:close(Socket)
+        end
+     || _ <- [first, again]
+    ],
+    grapevine:stop(Client).
 
 credit_limits_the_mailbox(Options) ->
     {ok, Client} = grapevine:start_link(Options),
