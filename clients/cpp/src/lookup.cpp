@@ -13,8 +13,11 @@ constexpr std::chrono::seconds kRestartWait(4);
 
 /// All lookups of a process share one wait for a daemon that may be restarting.
 Clock::time_point end_of_restart_wait(Clock::time_point begun) {
-    static const Clock::time_point kEnd = begun + kRestartWait;
-    return kEnd;
+    static std::atomic<Clock::time_point> earliest = Clock::time_point::max();
+    Clock::time_point known = earliest;
+    while (begun < known && !earliest.compare_exchange_weak(known, begun)) {
+    }
+    return std::min(known, begun) + kRestartWait;
 }
 
 struct LookupPart : Part {
@@ -52,7 +55,10 @@ struct LookupPart : Part {
         report(lock, try_saving([&] {
                    if (is_held || !saved->is_unfollowed()) return;
                    is_held = true;
-                   load_at = std::min(hold_limit, end_of_restart_wait(load_at - kListWait));
+                   const Clock::time_point marked = Clock::now() - saved->time_waited();
+                   const auto end = end_of_restart_wait(std::min(load_at - kListWait, marked));
+                   load_at = std::min(hold_limit, end);
+                   if (load_at == end && Clock::now() < end) saved->mark_waited();
                }));
         if (!is_load_due()) return;
         may_load = false;

@@ -29,6 +29,7 @@ public:
         for (const std::string& key : item["removed"].texts()) instances_.erase(key);
         for (const Json each : item["changed"].list()) remember(each);
         instances_.empty() ? erase() : write();
+        if (has_folder()) std::filesystem::remove(wait_mark_path());
     }
 
     /// Returns the list as an item of the daemon, or null if there is no recent one.
@@ -57,10 +58,20 @@ public:
 
     /// Says that a process has followed the list until the daemon went.
     void mark_followed() const {
-        if (instances_.empty() || !has_folder()) return;
-        const std::string mark = mark_path();
-        const int descriptor = open(mark.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-        if (descriptor < 0 || close(descriptor) != 0) throw_errno(mark);
+        if (!instances_.empty() && has_folder()) create_mark(mark_path(), O_TRUNC);
+    }
+
+    /// Says that a process has begun the full wait for a restart. An earlier mark keeps its time.
+    void mark_waited() const {
+        if (has_folder()) create_mark(wait_mark_path(), O_APPEND);
+    }
+
+    /// The age of that mark, or 0 without one.
+    Clock::duration time_waited() const {
+        std::error_code missing;
+        const auto marked = std::filesystem::last_write_time(wait_mark_path(), missing);
+        if (missing) return {};
+        return std::chrono::floor<Duration>(decltype(marked)::clock::now() - marked);
     }
 
     /// Whether there is a list that may have missed changes.
@@ -103,6 +114,10 @@ private:
     }
     [[noreturn]] static void throw_errno(const std::string& path) {
         throw std::system_error(errno, std::generic_category(), path);
+    }
+    static void create_mark(const std::string& mark, int flag) {
+        const int descriptor = open(mark.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | flag, 0600);
+        if (descriptor < 0 || close(descriptor) != 0) throw_errno(mark);
     }
     /// FNV-1a with 128 bits, whose prime is 2^88 + 0x13b.
     static std::string hash(const std::string& text) {
@@ -148,6 +163,7 @@ private:
     }
 
     std::string mark_path() const { return path().string() + ".followed"; }
+    std::string wait_mark_path() const { return path().string() + ".waited"; }
 
     void write() {
         touch_at = after(kTouchInterval);
@@ -172,10 +188,12 @@ private:
         if (swept_by.exchange(getpid()) != getpid()) sweep();
     }
 
-    /// It spares files that no library has named, in case the folder has other uses.
+    /// It spares all but lists: saved keys do not expire, and the folder may have other uses.
     void sweep() const {
         for (const auto& each : std::filesystem::directory_iterator(folder_)) {
-            const bool is_list = strspn(each.path().filename().c_str(), kDigits) >= kHashDigits;
+            const std::string name = each.path().filename();
+            const std::size_t digits = strspn(name.c_str(), kDigits);
+            const bool is_list = digits >= kHashDigits && name.find(".json") == digits;
             if (is_list && is_old(each)) std::filesystem::remove(each);
         }
     }
