@@ -151,7 +151,11 @@ std::optional<Entry> Client::get(const std::string& key) {
 Entry Client::put(const std::string& key, std::string_view value, std::optional<Duration> ttl) {
     json::object body{{"value_base64", base64(value)}};
     if (ttl) body["ttl_ms"] = ttl->count();
-    return read_entry(call(*this, "PUT", "state/" + escape(key), body));
+    auto& session = use<Session>(resource_);
+    const Deadline deadline = session.deadline(limit_);
+    Entry entry = read_entry(call(*this, "PUT", "state/" + escape(key), body));
+    wait_for_copies(session, entry, deadline);
+    return entry;
 }
 
 Entry Client::add(const std::string& key, std::int64_t amount) {

@@ -5,6 +5,9 @@ namespace grapevine {
 using namespace detail;
 namespace {
 
+// All libraries have these values: see clients/conformance/README.md.
+constexpr Duration kOwnWriteWaitMax(1000), kOwnWriteCheckInterval(20);
+
 Refused refusal_of(int status, const std::string& detail, const std::string& cure,
                    const std::string& field) {
     Refused refused(cure.empty() ? detail : detail + "; " + cure);
@@ -40,6 +43,20 @@ struct KeysPart : Part {
         problem.reset();
         return "";
     }
+    bool is_stale() const {
+        return is_ended || problem || listed_in == 0 || listed_in != session->stream ||
+               Clock::now() > session->fresh_until.load();
+    }
+    /// False if that version is still to arrive. An empty version means a deletion.
+    bool wait_for_version(const std::string& key, const std::string& version,
+                          const Deadline& until) {
+        Lock lock(mutex);
+        if (!key.starts_with(Json(wanted.at("prefix")).text())) return true;
+        return changed.wait_until(lock, until.stop, until.at, [&] {
+            const auto found = current.find(key);
+            return is_stale() || version == (found == current.end() ? "" : found->second.version);
+        });
+    }
     std::vector<KeyChange> differences() const {
         std::vector<KeyChange> found;
         for (const auto& [key, entry] : reported) {
@@ -55,7 +72,33 @@ struct KeysPart : Part {
     }
 };
 
+/// Empty for a missing key, and nothing if the request fails.
+std::optional<std::string> read_version(Session& session, const std::string& key,
+                                        const Deadline& until) try {
+    return read_entry(parse(session.http.once({"GET", "state/" + escape(key)}, until))).version;
+} catch (const Refused& error) {
+    if (error.status == 404 && error.field == "key") return "";
+    return {};
+} catch (const Error&) {
+    return {};
+}
+
 }  // namespace
+
+void detail::wait_for_copies(Session& session, const Entry& write, const Deadline& deadline) {
+    const Deadline until = deadline.at_most(kOwnWriteWaitMax);
+    std::string version = write.version;
+    for (const auto& part : session.awaitable_copies()) {
+        auto& copy = static_cast<KeysPart&>(*part);
+        while (!copy.wait_for_version(write.key, version, until.at_most(kOwnWriteCheckInterval))) {
+            if (until.is_over()) return;
+            // Versions have no order, and the copy may have skipped this one.
+            const auto present = read_version(session, write.key, until);
+            if (!present) return;  // The write has succeeded, so a failed read ends only this wait.
+            version = *present;
+        }
+    }
+}
 
 FollowedKeys Client::follow(const std::string& prefix) try {
     auto& session = use<Session>(resource_);
@@ -102,9 +145,7 @@ std::vector<Entry> FollowedKeys::entries() const {
 bool FollowedKeys::is_stale() const {
     auto& part = use<KeysPart>(resource_);
     const Lock lock(part.mutex);
-    return part.is_ended || part.problem || part.listed_in == 0 ||
-           part.listed_in != part.session->stream ||
-           Clock::now() > part.session->fresh_until.load();
+    return part.is_stale();
 }
 
 std::vector<KeyChange> FollowedKeys::changes(const WaitLimit& limit) {

@@ -224,6 +224,16 @@ bool Session::remove(Part& part, const Deadline& deadline, IfAway what) {
     return part.is_deleted;
 }
 
+std::vector<std::shared_ptr<Part>> Session::awaitable_copies() {
+    std::vector<std::shared_ptr<Part>> copies;
+    const Lock lock(mutex);
+    if (const auto own = std::this_thread::get_id(); own == reader_ || own == writer_) return {};
+    for (const auto& [name, slot] : slots_) {
+        if (slot.part && slot.part->route == "keys") copies.push_back(slot.part);
+    }
+    return copies;
+}
+
 std::vector<std::uint64_t> Session::names() const {
     std::vector<std::uint64_t> all;
     all.reserve(slots_.size());
@@ -397,6 +407,7 @@ void Session::read() {
         };
         Lock lock(mutex);
         if (is_ended) return;
+        reader_ = std::this_thread::get_id();
         const std::stop_token cut = (cut_ = std::stop_source()).get_token();
         lock.unlock();
         try {

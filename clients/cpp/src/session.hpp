@@ -92,6 +92,8 @@ struct Session : Resource {
     enum class IfAway : std::uint8_t { give_up, wait };
     /// For a registration, it is true if the daemon has deleted it.
     bool remove(Part& part, const Deadline& deadline, IfAway what);
+    /// The followed keys for which the caller may wait: none in the threads of the session.
+    std::vector<std::shared_ptr<Part>> awaitable_copies();
 
     Requester http;
     std::atomic<bool> has_waiting_parts = false;   ///< Added while the daemon was away.
@@ -149,13 +151,16 @@ private:
     std::uint64_t ready_after_ = 0;  ///< The last ticket that adds or restores a part.
     Clock::time_point start_until_;  ///< Nobody waits longer for the first attempt to connect.
     std::stop_source cut_;
-    std::thread::id writer_;
+    std::thread::id writer_, reader_;
     int failures_ = 0;  ///< Since the daemon last had all parts.
     std::string failure_;
     std::optional<Refused> denial_;   ///< Set if the last attempt got 400, 401 or 403.
     std::uint64_t stream_count_ = 0;  ///< Only the reading thread uses these two.
     Duration heartbeat_{};
 };
+
+/// Waits up to a second until the current followed keys have this write or a newer one.
+void wait_for_copies(Session& session, const Entry& write, const Deadline& deadline);
 
 template <typename T>
 std::shared_ptr<T> make_part(const char* route, json::object wanted) {
