@@ -5,6 +5,7 @@
 #include <fstream>
 #include <grapevine/testing.hpp>
 #include <iostream>
+#include <mutex>
 #include <source_location>
 #include <sys/wait.h>
 #include <thread>
@@ -298,6 +299,40 @@ void a_limit_ends_the_waits_of_a_publisher() {
     expect(throws<PublishFailed>([&] { publisher.flush(); }));
 }
 
+void on_error_may_publish_during_an_outage() {
+    std::mutex log_mutex;
+    std::atomic<int> reports = 0;
+    std::function<void(const std::string&)> log;
+    Client client(
+        {.state = "/dev/null", .timeout = 100ms, .on_error = [&](const std::string& text) {
+             if (!throws<Closed>([&] { log(text); })) ++reports;
+         }});
+    Publisher publisher = client.publisher();
+    log = [&](const std::string& text) {
+        const std::lock_guard lock(log_mutex);
+        publisher.within(40s).publish("logs", text);
+    };
+    for (int left = 6; left > 0; --left) log(std::string(1 << 20, 'x'));
+    until([&] { return reports > 0; });
+    client.close();
+}
+
+void a_blocked_on_error_gets_1024_reports_and_a_note(const TestGroup& group) {
+    std::atomic<bool> is_blocked = true;
+    Strings reports;
+    Client client({.state = group.state(0), .on_error = [&](const std::string& text) {
+                       is_blocked.wait(true);
+                       reports.push_back(text);
+                   }});
+    Publisher publisher = client.publisher();
+    for (int left = 1026; left > 0; --left) publisher.publish("wrong topic", "");
+    expect(throws<PublishFailed>([&] { publisher.flush(); }));
+    is_blocked = false;
+    is_blocked.notify_all();
+    client.close();
+    expect(reports.size() == 1025 && reports.back().ends_with("dropped"));
+}
+
 }  // namespace
 
 int main() {
@@ -312,5 +347,7 @@ int main() {
     a_failure_lasts_ten_seconds_or_until_the_instance_leaves();
     an_outbox_is_bounded();
     a_limit_ends_the_waits_of_a_publisher();
+    on_error_may_publish_during_an_outage();
+    a_blocked_on_error_gets_1024_reports_and_a_note(group);
     only_a_sound_saved_list_is_used();
 }

@@ -8,13 +8,16 @@ namespace {
 constexpr std::size_t kTopicBytesMax = 128, kPayloadBytesMax = 1 << 20;
 constexpr std::chrono::seconds kBusyTimeMax(60);  // The daemon waits 30 for a slow member.
 constexpr std::chrono::seconds kSinglesTime(5);   // Then an old daemon may have been upgraded.
+constexpr std::size_t kReportsMax = 1024;  // At the limit, one says that further ones are dropped.
+constexpr std::chrono::seconds kReportWaitMax(1);  // A flush may hold a lock that on_error needs.
 
 std::string describe_failure(const PublishFailure& failure) {
     return "the events " + std::to_string(failure.first) + " to " + std::to_string(failure.last) +
            (failure.was_sent ? " may not have been" : " were not") + " published: " + failure.cause;
 }
 
-/// Sends an outbox in its own thread, with one request at a time.
+/// Sends an outbox in its own thread, with one request at a time. A second thread runs on_error,
+/// which may publish and so wait for the first.
 class EventSender : public Resource {
 public:
     explicit EventSender(std::shared_ptr<Session> session) : session_(std::move(session)) {}
@@ -26,6 +29,7 @@ public:
         check();
         if (!fits()) throw Unavailable("the publisher's buffer is still full; allow more time");
         if (threads.empty()) spawn([this] { run(); });
+        if (threads.size() == 1) spawn([this] { report_failures(); });
         if (outbox_.is_empty()) changed.notify_all();
         outbox_.add(entry);
     }
@@ -46,15 +50,18 @@ public:
 
 private:
     bool wait_for_answers(Lock& lock, const Limit& limit) {
-        if (std::this_thread::get_id() == thread_) return false;  // It runs on_error.
+        if (std::this_thread::get_id() == reporter_) return false;  // It runs on_error.
         const Deadline until = deadline_of({}, limit);
         const std::uint64_t count = outbox_.added_count();
-        return changed.wait_until(lock, until.stop, until.at, [&] { return done_count_ >= count; });
+        const auto is_done = [&] { return done_count_ >= count; };
+        if (!changed.wait_until(lock, until.stop, until.at, is_done)) return false;
+        reports_changed_.wait_until(lock, until.stop, until.at_most(kReportWaitMax).at,
+                                    [&] { return reports_.empty(); });
+        return true;
     }
 
     void run() {
         Lock lock(mutex);
-        thread_ = std::this_thread::get_id();
         for (;;) {
             changed.wait(lock, [&] { return is_ended || !outbox_.is_empty(); });
             if (outbox_.is_empty()) break;
@@ -66,7 +73,24 @@ private:
             done_count_ = next;
             changed.notify_all();
         }
-        thread_ = {};
+        has_finished_ = true;
+        reports_changed_.notify_all();
+    }
+
+    void report_failures() {
+        Lock lock(mutex);
+        reporter_ = std::this_thread::get_id();
+        for (;;) {
+            reports_changed_.wait(lock, [&] { return has_finished_ || !reports_.empty(); });
+            if (reports_.empty()) break;
+            const std::string report = reports_.front();
+            lock.unlock();
+            session_->http.report(report);
+            lock.lock();
+            reports_.pop_front();
+            reports_changed_.notify_all();
+        }
+        reporter_ = {};
     }
 
     /// Returns the number of the first event that has no outcome yet.
@@ -138,15 +162,22 @@ private:
     }
 
     void fail(const PublishFailure& failure) {
-        session_->http.report(describe_failure(failure));
         const Lock lock(mutex);
         outbox_.add_failure(failure);
+        if (reports_.size() > kReportsMax) return;
+        reports_.push_back(reports_.size() < kReportsMax
+                               ? describe_failure(failure)
+                               : "on_error is too slow, so reports are dropped");
+        reports_changed_.notify_all();
     }
 
     const std::shared_ptr<Session> session_;
     Outbox outbox_;
     std::uint64_t done_count_ = 0;
-    std::thread::id thread_;
+    bool has_finished_ = false;        // The sending thread has ended.
+    std::deque<std::string> reports_;  // A report stays here until on_error has returned.
+    std::condition_variable_any reports_changed_;
+    std::thread::id reporter_;
     Clock::time_point singles_until_;  // Only the sending thread uses these two.
     Deadline deadline_{};              // Of the last request.
 };
