@@ -24,6 +24,7 @@ type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
   > &
   Record<"add" | "remove" | "where" | "after" | "command" | "outcomes", string[]> & {
     from_oldest: boolean;
+    saved?: boolean;
     is_idempotent?: boolean;
     repeat?: number;
     wait_ms: number;
@@ -165,7 +166,10 @@ const commands: Record<string, (l: Line) => unknown> = {
   entries: async (l) => (await client.entries(l.prefix)).length,
   list: async (l) => (await client.entries(l.prefix)).map(entry),
   set_size: async (l) => (await client.changeSet(l.key, l.add)).element_count,
-  follow: async (l) => keep(l, await client.follow(l.prefix)),
+  follow: async (l) => keep(l, await client.follow(l.prefix, { saved: l.saved })),
+  has_copy: (l) => followed(l).hasCopy,
+  is_connected: (l) => subscription(l).isConnected,
+  missed_cause: (l) => subscription(l).missedCause,
   text: (l) => followed(l).text(l.key, "none"),
   copy: (l) => followed(l).entries.map(entry),
   changes: async (l) => (await followed(l).changes()).map(describe),

@@ -199,6 +199,8 @@ function expectNoCycle(file: string, above: string[] = []): void {
 expectNoCycle(createRequire(import.meta.url).resolve("grapevine-client"));
 await import("./releases_test.js");
 await import("./publishing_test.js");
+await import("./arguments_test.js");
+await import("./outage_test.js");
 await import("./fetch_test.js");
 await import("./saved_lists_test.js");
 await aStoppedDaemonBlocksNoCall();

@@ -1,11 +1,13 @@
+import { checkJson, escape, toFilter, wrongType } from "./arguments.js";
 import { Closable, signalOfClose } from "./closable.js";
-import { Refused } from "./errors.js";
+import { allowMissingKey } from "./errors.js";
 import { Http } from "./http.js";
-import { FollowedKeys } from "./keys.js";
+import { FollowedKeys, waitForCopies } from "./keys.js";
 import { Lookup } from "./lookup.js";
 import { PublishCalls } from "./publish_calls.js";
 import { Publisher, type Senders } from "./publisher.js";
 import { Handler } from "./queries.js";
+import { SavedCopy } from "./saved_copy.js";
 import { Registration } from "./services.js";
 import { Session } from "./session.js";
 import { SharedLists } from "./shared_lists.js";
@@ -16,6 +18,7 @@ import type {
   Data,
   Entry,
   Filter,
+  FollowOptions,
   Member,
   Options,
   Query,
@@ -25,8 +28,6 @@ import type {
 import { abortable, type Limits } from "./waiting.js";
 import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
-
-const escape = encodeURIComponent;
 
 /** One overlay of a daemon, which need not run yet. */
 export class Client extends Closable {
@@ -64,13 +65,13 @@ export class Client extends Closable {
   }
 
   /** Any route, with JSON both ways. A path without a leading / is below the overlay. */
-  request<T = unknown>(
+  async request<T = unknown>(
     method: string,
     path: string,
     body?: unknown,
     options?: Abortable,
   ): Promise<T> {
-    return this.#http.request(method, path, body, this.#http.limits(options?.signal));
+    return this.#http.request(method, path, checkJson(body), this.#http.limits(options?.signal));
   }
 
   /** Returns the id of the event. Calls keep their order, and wait for a slow member. */
@@ -88,20 +89,24 @@ export class Client extends Closable {
     return new Publisher(this.#session, this.#senders);
   }
 
-  /** Follows a pattern of topics, or all that a filter names. */
-  subscribe(what: string | Filter = {}, options?: AbortableOrIndex): Promise<Subscription> {
-    const filter = typeof what === "string" ? { topics: [what] } : what;
-    return this.#session.add(new Subscription(this.#session, filter), options?.signal);
+  /** Follows one or more patterns of topics, or all that a filter names. */
+  async subscribe(
+    what: string | readonly string[] | Filter = {},
+    options?: AbortableOrIndex,
+  ): Promise<Subscription> {
+    if (typeof options === "string") throw wrongType(options, "several topics in one array");
+    return this.#session.add(new Subscription(this.#session, toFilter(what)), options?.signal);
   }
 
   /** Lists an instance while this process runs. */
-  register(service: Service, options?: AbortableOrIndex): Promise<Registration> {
-    return this.#session.add(new Registration(this.#session, service), options?.signal);
+  async register(service: Service, options?: AbortableOrIndex): Promise<Registration> {
+    return this.#session.add(new Registration(this.#session, checkJson(service)), options?.signal);
   }
 
   /** Keeps a copy of the available instances that have all these tags. Equal lookups share it. */
   async lookup(name: string, tags: string[] = [], { signal }: Abortable = {}): Promise<Lookup> {
     signal?.throwIfAborted();
+    if (tags && typeof tags === "string") throw wrongType(tags, "the tags in an array");
     const list = this._lists.acquire(name, tags);
     try {
       if (!list.version) await list.waitUntilOpen(signal);
@@ -131,7 +136,7 @@ export class Client extends Closable {
   }
 
   /** A key of the shared map. */
-  get(key: string, options?: AbortableOrIndex): Promise<Entry | undefined> {
+  async get(key: string, options?: AbortableOrIndex): Promise<Entry | undefined> {
     const limits = this.#http.limits(options?.signal);
     return this.#get<WireEntry>(`state/${escape(key)}`, options)
       .then((first) => this.#whole(first, limits))
@@ -139,13 +144,19 @@ export class Client extends Closable {
   }
 
   /** Waits for the present keys that begin with `prefix`, and keeps a copy of them current. */
-  follow(prefix: string, options?: Abortable): Promise<FollowedKeys> {
-    return new FollowedKeys(this.#session, prefix).open(options?.signal);
+  follow(prefix: string, options?: FollowOptions): Promise<FollowedKeys> {
+    const report = (error: unknown) => this._lists.reportOnce(error);
+    const saved = options?.saved ? new SavedCopy(this.#http, prefix, report) : undefined;
+    return new FollowedKeys(this.#session, prefix, saved).open(options?.signal);
   }
 
-  /** With `ttlMs` the value expires. */
-  put(key: string, value: Data, ttlMs?: number, options?: Abortable): Promise<Entry> {
-    return this.#change(key, { value_base64: toBase64(value), ttl_ms: ttlMs }, options);
+  /** With `ttlMs` the value expires. It waits up to a second until followed keys have it. */
+  async put(key: string, value: Data, ttlMs?: number, options?: Abortable): Promise<Entry> {
+    const limits = this.#http.limits(options?.signal);
+    const body = { value_base64: toBase64(value), ttl_ms: ttlMs };
+    const entry = await this.#change(key, body, options);
+    await waitForCopies(this.#session, entry, limits);
+    return entry;
   }
 
   /** Changes a counter. */
@@ -231,9 +242,4 @@ export class Client extends Closable {
   async #change(key: string, body: object, options?: Abortable): Promise<Entry> {
     return readEntry(await this.request<WireEntry>("PUT", `state/${escape(key)}`, body, options));
   }
-}
-
-function allowMissingKey(error: unknown): undefined {
-  if (error instanceof Refused && error.status === 404 && error.field === "key") return undefined;
-  throw error;
 }

@@ -53,3 +53,8 @@ export class NoAnswer extends Error {
 export function toError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
+
+export function allowMissingKey(error: unknown): undefined {
+  if (error instanceof Refused && error.status === 404 && error.field === "key") return undefined;
+  throw error;
+}

@@ -1,8 +1,14 @@
-import { Refused, Unavailable } from "./errors.js";
+import { allowMissingKey, Refused, toError, Unavailable } from "./errors.js";
+import type { SavedCopy } from "./saved_copy.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Entry, Item } from "./values.js";
-import { msUntil } from "./waiting.js";
-import { readEntry, type WireItem } from "./wire.js";
+import { endsInTime, type Limits, msUntil } from "./waiting.js";
+import { readEntry, type WireEntry, type WireItem } from "./wire.js";
+
+// All libraries have these values: see clients/conformance/README.md.
+const FIRST_KEYS_MS = 1000;
+const OWN_WRITE_MS_MAX = 1000;
+const OWN_WRITE_CHECK_MS = 20;
 
 /** A copy of the keys below a prefix. Reads use whole keys, and do not wait. */
 export class FollowedKeys extends Part {
@@ -11,9 +17,15 @@ export class FollowedKeys extends Part {
   #isKnown = false;
   #listedInSession?: string;
   #problem?: Refused;
+  #isOpen = false; // The application has this object, so problems go to the log.
+  #stopWatching?: () => void;
+  readonly #prefix: string;
+  readonly #saved?: SavedCopy;
 
-  constructor(session: Session, prefix: string) {
+  constructor(session: Session, prefix: string, saved?: SavedCopy) {
     super(session, "keys", { prefix });
+    this.#prefix = prefix ?? "";
+    this.#saved = saved;
   }
 
   get(key: string): Entry | undefined {
@@ -28,6 +40,11 @@ export class FollowedKeys extends Part {
   /** Sorted by key. */
   get entries(): Entry[] {
     return [...this.#current.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  }
+
+  /** False until the daemon or a saved copy has said which keys exist. */
+  get hasCopy(): boolean {
+    return this.#isKnown;
   }
 
   /** True while the daemon does not keep the copy current. */
@@ -53,9 +70,12 @@ export class FollowedKeys extends Part {
   async open(signal?: AbortSignal): Promise<this> {
     const { deadline } = this.session.http.limits();
     try {
-      await this.session.add(this, signal);
-      const isAnswered = () => this.#isKnown || (this.#problem && this.#problem.status !== 503);
-      await this.until(isAnswered, msUntil(deadline), signal);
+      if (this.#saved) {
+        await this.#waitBriefly({ deadline, signal });
+      } else {
+        await this.session.add(this, signal);
+        await this.until(() => this.#isKnown || this.#isRefused, msUntil(deadline), signal);
+      }
     } catch (error) {
       if (!(error instanceof Refused && error.field === "path")) this.abandon(error);
       throw new Refused(
@@ -65,7 +85,9 @@ export class FollowedKeys extends Part {
         "path",
       );
     }
-    if (this.#isKnown) return this;
+    this.#isOpen = this.#isKnown || (!!this.#saved && !this.error && !this.#isRefused);
+    if (this.#isOpen && !this.#isKnown) this.#takeSaved();
+    if (this.#isOpen) return this;
     const silence = new Unavailable(`no keys have arrived: ${this.session.trouble}`);
     return this.abandon(this.error ?? this.#problem ?? silence);
   }
@@ -76,7 +98,7 @@ export class FollowedKeys extends Part {
       const { status, detail, cure, field } = item.problem;
       const cause = (this.#problem = new Refused(status, detail, cure, field));
       this.#listedInSession = undefined;
-      if (!this.#isKnown) return;
+      if (!this.#isKnown && !this.#isOpen) return;
       this.session.onError(new Error(`followed keys are stale: ${cause.message}`, { cause }));
     } else if (item.type === "keys") {
       this.#current = new Map(item.is_whole ? [] : this.#current);
@@ -84,7 +106,84 @@ export class FollowedKeys extends Part {
       for (const entry of item.changed) this.#current.set(entry.key, readEntry(entry));
       this.#listedInSession = this.session.id || undefined;
       this.#isKnown = true;
+      this.#saved?.save(this.#current.values());
     }
+  }
+
+  /** @internal */
+  override end(error: Error): void {
+    if (error instanceof Refused) this.#saved?.delete();
+    this.#stopWatching?.();
+    super.end(error);
+  }
+
+  /** @internal Whether this version of a key is still to arrive. Undefined means its deletion. */
+  lacks(key: string, version?: string): boolean {
+    return key.startsWith(this.#prefix) && !this.isStale && this.get(key)?.version !== version;
+  }
+
+  get #isRefused(): boolean {
+    return !!this.#problem && this.#problem.status !== 503;
+  }
+
+  /** Adds the part in the background, because the daemon may hang. */
+  async #waitBriefly({ deadline, signal }: Limits): Promise<void> {
+    const { session } = this;
+    this.#stopWatching = session.watch(() => {
+      const { failure } = session;
+      if (failure instanceof Refused && [401, 403].includes(failure.status)) this.#saved?.delete();
+    });
+    let isAway = false;
+    session.add(this).then(
+      () => {
+        isAway = session.failure instanceof Unavailable;
+        this.changed.notify();
+      },
+      (error) => {
+        this.end(toError(error));
+        if (this.#isOpen && error instanceof Refused) session.onError(error);
+      },
+    );
+    const isOver = () => this.#isKnown || this.#problem || isAway;
+    await this.until(isOver, Math.min(FIRST_KEYS_MS, msUntil(deadline)), signal);
+    // The name of the file depends on the token, which a busy process may not have read yet.
+    deadline = Math.min(deadline, performance.now() + FIRST_KEYS_MS);
+    await endsInTime(session.http.searched(), { deadline, signal });
+  }
+
+  #takeSaved(): void {
+    const entries = this.#saved?.load();
+    this.#isKnown = !!entries;
+    this.#current = new Map(entries?.map((entry) => [entry.key, entry]));
+    const state = entries ? "come from a saved copy" : "have no saved copy";
+    const reason = this.#problem?.message ?? this.session.trouble;
+    const message = `the keys below '${this.#prefix}' are stale, and ${state}: ${reason}`;
+    this.session.onError(new Unavailable(message));
+  }
+}
+
+/** Waits until the current copies of a client have this write or a newer one. It never rejects. */
+export async function waitForCopies(session: Session, write: Entry, limits: Limits): Promise<void> {
+  const copies = session.parts.filter((part) => part instanceof FollowedKeys);
+  const deadline = Math.min(limits.deadline, performance.now() + OWN_WRITE_MS_MAX);
+  const { signal } = limits;
+  try {
+    let version: string | undefined = write.version;
+    const path = `state/${encodeURIComponent(write.key)}`;
+    for (const copy of copies) {
+      const hasWrite = () => !copy.lacks(write.key, version);
+      while (!(await copy.changed.until(hasWrite, OWN_WRITE_CHECK_MS, signal))) {
+        if (!msUntil(deadline)) return;
+        // Versions have no order, and the copy may have skipped this one.
+        const read = session.http.requestOnce<WireEntry>("GET", path, undefined, {
+          deadline,
+          signal,
+        });
+        version = (await read.catch(allowMissingKey))?.version;
+      }
+    }
+  } catch {
+    // The write has succeeded, so an abort or a failed read ends only this wait.
   }
 }
 

@@ -108,6 +108,10 @@ export class Session {
     return performance.now() - this.#heardAt > 3 * this.#heartbeatMs;
   }
 
+  get parts(): Part[] {
+    return [...this.#parts.values()];
+  }
+
   /** Why the last attempt to open the stream has failed, or why the stream has ended. */
   get failure(): Error | undefined {
     return this.#failure;

@@ -37,6 +37,11 @@ export interface CallOptions extends Abortable {
   timeoutMs?: number;
 }
 
+export interface FollowOptions extends Abortable {
+  /** Do not depend on the daemon at the start. Node saves the values unencrypted for that. */
+  saved?: boolean;
+}
+
 /** What to follow. With nothing: all events. */
 export interface Filter {
   topics?: string[];
