@@ -65,6 +65,8 @@ class Caller(contextlib.ExitStack):
         self.ports = [self.backends.start() for _ in range(4)]
         self._adapter, self._url = adapter, self.world.relay("r", "a")
         self.name = name_of(adapter)
+        # A timeout of requests or httpx delays the end of an attempt that fails its checks.
+        self.cut_at_once = {"timeout_ms": None} if adapter.parent.name == "python" else {}
         self._numbers = itertools.count()
         self.start_program()
 
@@ -280,16 +282,29 @@ def a_slow_answer_of_a_draining_instance_arrives(caller: Caller) -> None:
 
 
 def a_get_leaves_an_instance_that_fails_its_checks(caller: Caller) -> None:
-    caller.begin("GET", name := caller.checked_service(2), "hold/ok")
+    caller.begin("GET", name := caller.checked_service(2), "hold/ok", **caller.cut_at_once)
     port, release = caller.wait_until_held()
     caller.report(name, port, "critical")
     same("arrivals", len(caller.finish(OK)), 2)
     release.set()
 
 
+def failing_checks_cut_a_call_only_once(caller: Caller) -> None:
+    caller.begin("GET", name := caller.checked_service(3), "hold/hold", **caller.cut_at_once)
+    for _ in range(2):
+        port, release = caller.wait_until_held()
+        caller.callback(release.set)
+        caller.report(name, port, "critical")
+    time.sleep(1.2)  # An adapter asks for the reason twice a second.
+    same("a third attempt", not caller.backends.held.empty(), False)
+    release.set()
+    same("arrivals", len(caller.finish({"status": 200, "body": "hold"})), 2)
+
+
 def other_requests_stay_at_an_instance_that_fails_its_checks(caller: Caller) -> None:
     for method, instances, is_drained in (("PUT", 2, False), ("GET", 1, False), ("GET", 2, True)):
-        caller.begin(method, name := caller.checked_service(instances), "hold/ok")
+        name = caller.checked_service(instances)
+        caller.begin(method, name, "hold/ok", **caller.cut_at_once)
         port, release = caller.wait_until_held()
         if is_drained:
             caller.world.http("a", f"services/{name}-{port}/maintenance", "PUT", {"reason": "test"})
@@ -355,6 +370,7 @@ CLAIMS: Sequence[Callable[[Caller], None]] = (
     only_the_status_503_is_repeated,
     a_slow_answer_of_a_draining_instance_arrives,
     a_get_leaves_an_instance_that_fails_its_checks,
+    failing_checks_cut_a_call_only_once,
     other_requests_stay_at_an_instance_that_fails_its_checks,
     the_last_128_names_are_kept,
     the_timeout_of_the_caller_ends_a_call,

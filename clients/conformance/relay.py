@@ -7,6 +7,7 @@ import socket
 import socketserver
 import threading
 import time
+from typing import Any
 
 _BUSY = b"HTTP/1.1 429 Busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n"
 _DOUBT = b'{"type": "urn:grapevine:problem:unknown-outcome", "status": 504, "detail": "the disk"}'
@@ -23,8 +24,15 @@ class Relay(socketserver.ThreadingTCPServer):
     daemon_threads = True
     allow_reuse_address = True
 
-    def __init__(self, port: int, own_port: int = 0) -> None:
-        super().__init__(("127.0.0.1", own_port), _Connection)
+    def __init__(self, port: int, own_port: int = 0, path: str = "") -> None:
+        """With `path` it listens on a Unix socket."""
+        self.address_family = socket.AF_UNIX if path else socket.AF_INET
+        address: Any = path or ("127.0.0.1", own_port)
+        super().__init__(address, _Connection)
+        self.connections: set[socket.socket] = set()
+        self.stream_delay_seconds = 0.0
+        self.may_stream = threading.Event()  # While it is clear, streams bring nothing.
+        self.may_stream.set()
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
         self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0, "batch_subscriptions": 0}
@@ -44,10 +52,12 @@ class _Connection(socketserver.BaseRequestHandler):
 
     def handle(self) -> None:
         self.server.counts[self.kind] += 1
+        self.server.connections.add(self.request)
         address = ("127.0.0.1", self.server.port)
         with contextlib.suppress(OSError), socket.create_connection(address) as daemon:
             for each in (daemon, self.request):
-                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                if each.family == socket.AF_INET:
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while True:
                 source = select.select([daemon, self.request], [], [])[0][0]
                 data = source.recv(1 << 16)
@@ -55,6 +65,7 @@ class _Connection(socketserver.BaseRequestHandler):
                     break
                 if source is not daemon:
                     self._ask(daemon, data)
+        self.server.connections.remove(self.request)
         self.server.counts[self.kind] -= 1
 
     def _ask(self, daemon: socket.socket, data: bytes) -> None:
@@ -92,6 +103,9 @@ class _Connection(socketserver.BaseRequestHandler):
         self.request.sendall(answer)
 
     def _answer(self, data: bytes) -> bool:
+        if self.kind == "open_streams":
+            time.sleep(self.server.stream_delay_seconds)
+            self.server.may_stream.wait()
         mark = self.server.cut_after
         is_cut = bool(mark) and mark in data
         if is_cut:

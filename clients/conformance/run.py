@@ -11,6 +11,7 @@ import time
 
 from adapters import adapters_of, check_adapters
 from browser import check_browser
+from clean_restarts import check_clean_restarts
 from languages import (
     BINARY,
     BUILT,
@@ -22,7 +23,7 @@ from languages import (
     install,
 )
 from parity import check_parity, versions_of
-from scenario import ERRORS, Driver, play
+from scenario import ERRORS, Driver, drivers_for, play
 
 SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
 
@@ -30,8 +31,10 @@ SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenar
 def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, str]:
     """Returns what went wrong, by driver."""
     if name in SCENARIOS:
-        return play(SCENARIOS[name], drivers)
+        return play(SCENARIOS[name], drivers_for(SCENARIOS[name], drivers))
     try:
+        if name == "clean_restarts":
+            return check_clean_restarts(drivers)
         if name == "adapters":
             return check_adapters(adapters_of(languages))
         if name == "parity":
@@ -56,7 +59,8 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
 def main() -> int:
     # A shell starts background jobs with SIGINT ignored, and the drivers would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    everything = [*SCENARIOS, "adapters", "parity", "fork", "own", "chat", "browser"]
+    everything = [*SCENARIOS, "clean_restarts"]
+    everything += ["adapters", "parity", "fork", "own", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
@@ -71,6 +75,8 @@ def main() -> int:
     results = {}
     try:
         for name in arguments.only or everything:
+            if name in SCENARIOS and not drivers_for(SCENARIOS[name], drivers):
+                continue
             if name == "browser" and "typescript" not in languages:
                 continue
             if name == "browser" and not shutil.which("chromium"):

@@ -2,6 +2,8 @@
 
 import concurrent.futures
 import json
+import math
+import os
 import re
 import string
 import subprocess
@@ -46,6 +48,7 @@ class Driver:
 
     def __init__(self, name: str, path: Path) -> None:
         self.name, self._path = name, path
+        self.language = path.parent.name
         self.program = Program(path)
         self.values: dict[str, str] = {}
 
@@ -66,10 +69,18 @@ class Driver:
         if verb == "finish":
             return json.loads(self.program.read())
         earliest = time.monotonic() + given.pop("at_least_ms", 0) / 1000
+        latest = time.monotonic() + given.pop("timed_at_most_ms", math.inf) / 1000
         answer = self.program.obey(verb, **given)
+        if os.environ.get("GRAPEVINE_TIMED") == "1" and (late := time.monotonic() - latest) > 0:
+            raise Failure(f"the answer {answer} came {late:.3f} s too late")
         if (early := earliest - time.monotonic()) > 0:
             raise Failure(f"the answer {answer} came {early:.3f} s too early")
         return answer
+
+
+def drivers_for(path: Path, drivers: list[Driver]) -> list[Driver]:
+    only = re.search(r"^# Only: (.+)", path.read_text(encoding="utf-8-sig"), re.M)
+    return [each for each in drivers if not only or each.language in only[1].split()]
 
 
 def play(path: Path, drivers: list[Driver]) -> dict[str, str]:

@@ -213,6 +213,13 @@ class World(contextlib.ExitStack):
     def followed_lists(self, folder: str) -> int:
         return len(list(Path(folder).glob("*.json.followed")))
 
+    def waited_lists(self, folder: str) -> int:
+        return len(list(Path(folder).glob("*.json.waited")))
+
+    def saved_copies(self, folder: str) -> list[str]:
+        """The rights of each saved copy of keys."""
+        return [f"{path.stat().st_mode & 0o777:o}" for path in Path(folder).glob("*.keys")]
+
     def change_lists(self, folder: str, mode: str = "700", age_seconds: int = 0) -> None:
         os.chmod(folder, int(mode, 8))
         for path in Path(folder).iterdir():
@@ -223,6 +230,25 @@ class World(contextlib.ExitStack):
         relay = self._relays[name] = self.enter_context(Relay(self.port(to)))
         self.callback(relay.shutdown)
         return f"http://127.0.0.1:{relay.server_address[1]}"
+
+    def unix_relay(self, name: str, to: str) -> str:
+        path = f"{self.root}/{name}.sock"
+        relay = self._relays[name] = self.enter_context(Relay(self.port(to), path=path))
+        self.callback(relay.shutdown)
+        return f"unix:{path}"
+
+    def stop_reading(self, relay: str) -> None:
+        """Its present connections stay open, but a write to them fails."""
+        for connection in self._relays[relay].connections.copy():
+            with contextlib.suppress(OSError):  # The driver has just closed the connection.
+                self.enter_context(connection.dup()).shutdown(socket.SHUT_RD)
+
+    def delay_stream(self, relay: str, delay_ms: int) -> None:
+        self._relays[relay].stream_delay_seconds = delay_ms / 1000
+
+    def hold_stream(self, relay: str) -> None:
+        self._relays[relay].may_stream.clear()
+        self.callback(self._relays[relay].may_stream.set)
 
     def cut(self, relay: str, after: str) -> None:
         self._relays[relay].cut_after = after.encode("latin-1")

@@ -1,16 +1,19 @@
 """With its default port written out, a name is a service only if the daemon or a saved list knows
-it. The test makes namespaces, in which it has the port 80 and its own /etc/hosts."""
+it, or if the daemon is away and the name does not resolve. The test makes namespaces, in which it
+has the port 80 and its own /etc/hosts."""
 
 import concurrent.futures
+import json
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 import pytest
 
-from adapters import ERROR, NAMES_KEPT, OK, Caller, same
+from adapters import ERROR, NAMES_KEPT, OK, Caller, same, start_adapter
 from backends import Backends
-from world import expect
+from world import World, expect
 
 pytestmark = [pytest.mark.isolated, pytest.mark.timeout(1800)]
 
@@ -43,6 +46,21 @@ def check(adapter: Path) -> None:
         print(f"ok    {caller.name}", flush=True)
 
 
+def check_boot(adapter: Path) -> None:
+    """The name is not in /etc/hosts and has no saved list, so its call waits for the daemon."""
+    with World() as world, Backends() as backends:
+        world.start("a")
+        world.http("a", "services/early", "PUT", {"name": "early", "port": backends.start()})
+        world.kill("a", "TERM")
+        program = start_adapter(adapter, GRAPEVINE_STATE=str(world.root / "a"))
+        world.callback(program.kill)
+        same("a host", program.obey("send", method="GET", url="http://legacy:80/"), OK)
+        program.write(json.dumps({"do": "send", "method": "GET", "url": "http://early:80/"}))
+        time.sleep(2)  # The adapter's question to the daemon fails after one second.
+        world.start("a")
+        same(f"{adapter.name} before its daemon", json.loads(program.read()), OK)
+
+
 def test_only_a_known_name_is_a_service(adapters: list[Path]) -> None:
     # httpx removes the default port before its adapter sees the URL.
     adapters = [each for each in adapters if "adapter-httpx" not in each.name]
@@ -53,3 +71,4 @@ def test_only_a_known_name_is_a_service(adapters: list[Path]) -> None:
         ordinary.start(80)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(check, adapters))
+            list(pool.map(check_boot, adapters))
