@@ -5,6 +5,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self
 
+from ._background_log import background_log
 from ._discovery import Settings
 from ._endings import failure_of
 from ._errors import Refused
@@ -244,6 +245,7 @@ class Client:
             if timeout and not task_call.get(None):  # A task's timeout counts from its call anyway.
                 timeout = deadline.left()
             self._session.begin_close(failure_of(error), timeout)()
+            background_log.flush(deadline)
 
     def _change(self, key: str, body: Json) -> Entry:
         return read_entry(self.request("PUT", f"state/{escape(key)}", body))

@@ -7,6 +7,8 @@ the parent. So the child closes its copies of all sockets, and every client repl
 The child connects when it first needs the daemon, because most children never do.
 """
 
+import contextlib
+import contextvars
 import os
 import socket
 import threading
@@ -31,6 +33,34 @@ _sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
 _watchers: weakref.WeakSet[Inherited] = weakref.WeakSet()
 _process_id = os.getpid()
 parents_instances: dict[str, int] = {}  # The processes that have them, by service.
+
+
+class _InheritedThread(BaseException):
+    """Ends a thread of the library in the child of a fork."""
+
+
+_thread_process_id = contextvars.ContextVar[int]("thread_process_id", default=0)
+
+
+def start_thread(name: str, work: Callable[[], object]) -> threading.Thread:
+    """Starts a thread that works only for this process."""
+    process_id = os.getpid()
+
+    def run() -> None:
+        _thread_process_id.set(process_id)
+        with contextlib.suppress(_InheritedThread):
+            end_inherited_thread()
+            work()
+
+    thread = threading.Thread(target=run, name=name, daemon=True)
+    thread.start()
+    return thread
+
+
+def end_inherited_thread() -> None:
+    """Follows each wait. The threads of gevent survive a fork, and would do all work twice."""
+    if (process_id := _thread_process_id.get()) and process_id != os.getpid():
+        raise _InheritedThread
 
 
 def private_socket(make: Callable[[], _Socket]) -> _Socket:
@@ -66,6 +96,7 @@ def check_for_fork() -> None:
 def _after_fork_in_child() -> None:
     parent_id = _process_id
     _lock.release()
+    _thread_process_id.set(0)  # The thread that forks runs code of the application.
     check_for_fork()
     if parents_instances:
         threading.Thread(

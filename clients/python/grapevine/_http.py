@@ -130,7 +130,11 @@ class _Connection:
             headers["Authorization"] = f"Bearer {self.endpoint.token}"
         self._used_at = time.monotonic()
         _limit(self.socket, deadline)
-        self.http.request(method, self._prefix + path, body, headers)
+        try:
+            self.http.request(method, self._prefix + path, body, headers)
+        except (ConnectionError, ssl.SSLError) as failure:
+            self.http.close()  # The daemon acts only on a whole request.
+            raise Unavailable(f"cannot send {method} {path}: {failure}") from failure
         _limit(self.socket, deadline)
         response = self.http.getresponse()
         # http.client takes the end of the connection for the end of the header.
@@ -159,8 +163,8 @@ class Http:
         self.settings = settings
         self._overlay = settings.overlay
         self._endpoint: Endpoint | None = None
+        # The list has no lock, because a signal handler may publish while its thread would hold it.
         self._idle: list[_Connection] = []
-        self._lock = threading.Lock()
 
     def deadline(self, extra_seconds: float = 0) -> Deadline:
         return Deadline.of_call(self.timeout + extra_seconds)
@@ -247,36 +251,38 @@ class Http:
 
     def reset(self) -> None:
         """The next request looks for the daemon and the token again."""
-        with self._lock:
-            self._endpoint = None
-            while self._idle:
-                self._idle.pop().http.close()
+        self._endpoint = None
+        while connection := self._pop_idle():
+            connection.http.close()
 
     def reset_after_fork(self) -> None:
         self._closing = Signal(threading.RLock())
         self._idle = []
-        self._lock = threading.Lock()
+
+    def _pop_idle(self) -> _Connection | None:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            return None
 
     def _take(self, deadline: Deadline) -> _Connection:
         check_for_fork()
         if not deadline.left():
             raise Unavailable("the time was over before the request could be sent")
-        with self._lock:
-            endpoint = self._endpoint = self._endpoint or self.settings.find()
-            while self._idle:
-                connection = self._idle.pop()
-                if connection.is_usable():
-                    return connection
-                connection.http.close()
+        endpoint = self._endpoint = self._endpoint or self.settings.find()
+        while connection := self._pop_idle():
+            if connection.endpoint is endpoint and connection.is_usable():
+                return connection
+            connection.http.close()
         return _Connection(endpoint, self.settings.ca, deadline)
 
     def _keep(self, connection: _Connection, deadline: Deadline) -> None:
         if deadline.cancellation.is_set:  # Another thread may be about to cut it.
             return connection.http.close()
-        with self._lock:
-            if connection.endpoint is self._endpoint and len(self._idle) < _IDLE_CONNECTIONS_MAX:
-                self._idle.append(connection)
-            else:
+        self._idle.append(connection)
+        if connection.endpoint is not self._endpoint or len(self._idle) > _IDLE_CONNECTIONS_MAX:
+            with contextlib.suppress(ValueError):  # Another thread has taken it meanwhile.
+                self._idle.remove(connection)
                 connection.http.close()
 
     def _absolute(self, path: str, deadline: Deadline) -> str:

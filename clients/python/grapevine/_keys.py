@@ -2,7 +2,8 @@
 
 import time
 
-from ._errors import Refused, Unavailable, log
+from ._background_log import background_log
+from ._errors import Refused, Unavailable
 from ._session import GRACE_SECONDS, Part, Session
 from ._values import Entry, Json, KeyChange, read_entry
 from ._waiting import Deadline
@@ -92,7 +93,7 @@ class FollowedKeys(Part):
     def _deliver(self, item: Json) -> None:
         super()._deliver(item)
         if item["type"] == "stale" and self._is_known:
-            log.warning("grapevine: followed keys are stale: %s", self._problem)
+            background_log.warning("grapevine: followed keys are stale: %s", self._problem)
 
     def _take(self, item: Json) -> None:
         self._is_inherited = False

@@ -4,7 +4,6 @@ import contextlib
 import contextvars
 import math
 import os
-import threading
 import time
 import typing
 from collections.abc import Callable, Iterator, Sequence
@@ -12,7 +11,7 @@ from typing import Self
 
 from ._balancer import Attempts, Balancer, by_weight
 from ._errors import Closed, NoAnswer, NoInstance, NotSent, Refused, Unavailable, log
-from ._fork import check_for_fork
+from ._fork import check_for_fork, start_thread
 from ._saved_list import SavedList
 from ._session import Part, Session, is_denial
 from ._values import Instance, Json, T, read
@@ -113,7 +112,7 @@ class SharedList(Part):
         signal = super()._signal()
         with signal.lock:
             if not (self.version or self._has_fallback_begun):
-                threading.Thread(target=self._fall_back, name="grapevine list", daemon=True).start()
+                start_thread("grapevine list", self._fall_back)
                 self._has_fallback_begun = True
         return signal
 

@@ -2,6 +2,7 @@
 
 import atexit
 import collections
+import multiprocessing.util
 import threading
 import time
 import weakref
@@ -10,8 +11,9 @@ from dataclasses import dataclass, replace
 from typing import Any, Self
 
 from . import _batch
+from ._background_log import background_log
 from ._errors import Closed, Error, Refused, Unavailable, log
-from ._fork import check_for_fork, watch_forks
+from ._fork import check_for_fork, start_thread, watch_forks
 from ._session import Session
 from ._values import Json, to_base64
 from ._waiting import Deadline, Signal
@@ -104,6 +106,10 @@ class Publisher:
         if not self._offer(entry):
             self._changed.wait(lambda: self._offer(entry), Deadline(None))
 
+    def try_publish(self, topic: str, payload: str | bytes = b"") -> bool:
+        """Never waits. If the buffer is full, it returns False and does not count the event."""
+        return self._offer(_batch.entry_of(topic, payload))
+
     def flush(self, *, timeout: float | None = None) -> None:
         """Waits for all earlier events. A PublishError has the failures since the last flush."""
         if not self._wait_until_settled(Deadline(timeout)):
@@ -131,6 +137,9 @@ class Publisher:
 
     def _wait_until_settled(self, deadline: Deadline) -> bool:
         signal, count = self._signal(), self._accepted
+        # A signal handler that closes can end the thread just before an event is appended.
+        if self._is_closed and self._buffer:
+            self._wake_thread()
         return signal.wait(lambda: self._settled >= count, deadline)
 
     def _raise_failures(self) -> None:
@@ -155,7 +164,8 @@ class Publisher:
             self._accepted += 1
             self._buffer_bytes += size
             self._last_batch_bytes += size
-            if has_room and self._last_batch_bytes <= _batch.BATCH_BYTES_MAX:
+            # A signal handler that flushes may have emptied the buffer since the last call.
+            if has_room and buffer and self._last_batch_bytes <= _batch.BATCH_BYTES_MAX:
                 buffer[-1].append(entry)
             else:
                 self._last_batch_bytes = size
@@ -164,11 +174,14 @@ class Publisher:
 
     def _wake_thread(self) -> None:
         if not self._has_thread:
-            threading.Thread(target=self._run, name="grapevine publisher", daemon=True).start()
-            self._has_thread = True
+            start_thread("grapevine publisher", self._run)
         self._changed.notify()
 
     def _run(self) -> None:
+        with self._changed.lock:
+            if self._has_thread:  # A signal handler that publishes can start a second thread.
+                return
+            self._has_thread = True
         while True:
             with self._changed.lock:
                 self._changed.wait(lambda: self._buffer or self._is_closed, Deadline(_IDLE_SECONDS))
@@ -231,7 +244,7 @@ class Publisher:
         if error:
             error.__traceback__ = None  # Its frames would keep the batch in memory.
             failure = PublishFailure(first, first + count - 1, error, _was_sent(error))
-            log.error("grapevine: %s", failure)
+            background_log.error("grapevine: %s", failure)
         with self._changed.lock:
             if failure:
                 add_failure(self._failures, failure)
@@ -264,3 +277,18 @@ def close_publishers(session: Session, deadline: Deadline) -> None:
 def _flush_at_exit() -> None:
     for each in _living():
         each._wait_until_settled(Deadline(None))
+
+
+def _flush_in_child() -> None:
+    if multiprocessing.parent_process():
+        _flush_at_exit()
+        background_log.flush()
+
+
+def _register_finalizer(_: object = None) -> None:
+    """A child of multiprocessing runs no `atexit`, and drops the finalizers of its parent."""
+    multiprocessing.util.Finalize(None, _flush_in_child, exitpriority=0)
+
+
+_register_finalizer()
+multiprocessing.util.register_after_fork(Publisher, _register_finalizer)

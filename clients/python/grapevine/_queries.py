@@ -3,6 +3,7 @@
 import threading
 from collections.abc import Callable
 
+from ._background_log import background_log
 from ._errors import Refused, log
 from ._session import Part, Session
 from ._values import Json, Query, bytes_at, to_base64
@@ -26,7 +27,7 @@ class Handler(Part):
         if self._room.acquire(blocking=False):
             threading.Thread(target=self._reply, args=[item["query"]], daemon=True).start()
         else:
-            log.error("grapevine: a query gets no answer: %d are running", _RUNNING_MAX)
+            background_log.error("grapevine: a query gets no answer: %d are running", _RUNNING_MAX)
 
     def _reply(self, query: Json) -> None:
         try:

@@ -16,8 +16,9 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from ._background_log import background_log
 from ._discovery import Settings
-from ._errors import Unavailable, log
+from ._errors import Unavailable
 from ._values import Json
 
 _BYTES_MAX = 16 << 20
@@ -152,7 +153,7 @@ def _logging_failure(folder: Path) -> Iterator[None]:
         yield
     except (OSError, ValueError, RecursionError, Unavailable) as failure:
         if _is_first_time(_logged, folder):
-            log.warning("grapevine: cannot use the saved lists in %s: %s", folder, failure)
+            background_log.warning("grapevine: cannot use the saved lists in %s: %s", folder, failure)
 
 
 def _check_private(folder: Path) -> None:

@@ -19,10 +19,11 @@ import weakref
 from collections.abc import Callable, Hashable, Iterator
 from typing import Self
 
+from ._background_log import background_log
 from ._batch import read_events
 from ._endings import failure_of, failure_of_process
 from ._errors import Closed, Error, Refused, Unavailable, log
-from ._fork import check_for_fork, parents_instances, watch_forks
+from ._fork import check_for_fork, end_inherited_thread, parents_instances, start_thread, watch_forks
 from ._http import Http, cut, escape, pauses
 from ._values import Json
 from ._waiting import Cancellation, Deadline, Signal
@@ -146,6 +147,7 @@ class Session:
         self.failure: Exception | None = None  # Why there is no stream.
         self._stream = Cancellation()  # Ends the stream, and the request about a part.
         self._due: dict[Part, int] = {}  # A queue without duplicates, with rising numbers.
+        self._writer: threading.Thread | None = None
         self._queued_count = 0
         self._sending = 0  # The number that has left the queue and has no answer yet.
         self._started = threading.Lock()  # Acquired once, by the caller that starts the thread.
@@ -167,7 +169,7 @@ class Session:
         if self._started.acquire(blocking=False):
             self._first_attempt_at = time.monotonic()
             try:
-                threading.Thread(target=self._run, name="grapevine", daemon=True).start()
+                start_thread("grapevine", self._run)
             except RuntimeError:
                 self._started.release()
                 raise
@@ -351,7 +353,7 @@ class Session:
                     del self._parts[part._name]
             self.changed.notify()
         if is_new and not self.http.is_closed:
-            log.warning("grapevine: %s (trying again)", failure)
+            background_log.warning("grapevine: %s (trying again)", failure)
 
     def _run(self) -> None:
         self._pauses = pauses()
@@ -360,29 +362,26 @@ class Session:
                 if self.http.is_closed:
                     break
                 stream = self._stream = Cancellation()
-            writer = threading.Thread(
-                target=self._write, args=[stream], name="grapevine parts", daemon=True
-            )
             try:
-                self._follow(stream, writer)
+                self._follow(stream)
             except Exception as failure:
                 self._drop(stream, failure)
-            if writer.ident:
-                writer.join()
+            if self._writer:
+                self._writer.join()
             self.http.pause(Deadline(next(self._pauses)))
         self.http.reset()
 
-    def _follow(self, stream: Cancellation, writer: threading.Thread) -> None:
+    def _follow(self, stream: Cancellation) -> None:
         deadline = Deadline(_SILENCE_SECONDS_MAX, stream)
         connection, response = self.http.open_session(deadline.at_most(self.http.timeout))
         with connection, response, deadline.interrupting(functools.partial(cut, connection)):
             try:
                 connection.settimeout(_SILENCE_SECONDS_MAX)
-                self._read(response, writer)
+                self._read(response, stream)
             finally:
                 cut(connection)  # A fork during `close` would leave the stream open in the child.
 
-    def _read(self, response: http.client.HTTPResponse, writer: threading.Thread) -> None:
+    def _read(self, response: http.client.HTTPResponse, stream: Cancellation) -> None:
         fresh_seconds = 0.0
         # A line without its end was cut, and will come again.
         while (line := response.readline(_LINE_BYTES_MAX)).endswith(b"\n"):
@@ -399,7 +398,7 @@ class Session:
                 self._has_batches = item.get("has_batches", False)
                 fresh_seconds = 3 * item.get("heartbeat_ms", 15_000) / 1000
                 self._restore(item["id"])
-                writer.start()
+                self._writer = start_thread("grapevine parts", lambda: self._write(stream))
             elif item["type"] == "ended":
                 raise Unavailable(f"the daemon has ended the stream: {item['reason']}")
             elif (part := self._parts.get(item.get("subscription"))) is not None:
@@ -462,8 +461,9 @@ class Session:
                 part._end(refused)
                 is_reported = part._caller_count > 0
             if not is_reported:
-                log.error("grapevine: one of the %s has ended: %s", part._route, refused)
+                background_log.error("grapevine: one of the %s has ended: %s", part._route, refused)
         finally:
+            end_inherited_thread()
             self.being_put = None
             part._changed.notify()
 

@@ -7,6 +7,10 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
+from ._fork import end_inherited_thread
+
+# A signal handler that waits releases the lock, so the wait that it interrupts can miss a change.
+_MAIN_THREAD_WAIT_SECONDS_MAX = 1
 _WAIT_SECONDS_MAX = 1_000_000  # poll() takes no more than 2^31 milliseconds.
 
 
@@ -57,6 +61,7 @@ class Deadline:
             yield
         finally:
             self.cancellation.interrupts.discard(interrupt)
+            end_inherited_thread()
 
     def sleep(self) -> None:
         Signal(threading.RLock()).wait(lambda: False, self)
@@ -83,5 +88,7 @@ class Signal:
                 with deadline.interrupting(self.notify):
                     if not (left := deadline.left()):
                         return False
+                    if threading.get_ident() == threading.main_thread().ident:
+                        left = min(left, _MAIN_THREAD_WAIT_SECONDS_MAX)
                     self._condition.wait(left)
             return True

@@ -94,6 +94,10 @@ class Publisher:
             finally:
                 self._waiting_count -= 1
 
+    def try_publish(self, topic: str, payload: str | bytes = b"") -> bool:
+        """Never waits, and needs no loop. False if the buffer is full, or earlier calls wait."""
+        return not self._waiting_count and self._inner.try_publish(topic, payload)
+
     async def flush(self) -> None:
         inner = self._inner
         async with self._turn:

@@ -10,8 +10,10 @@ import time
 from collections.abc import Callable
 from typing import Self
 
+from .._background_log import background_log
 from .._balancer import key_of
-from .._errors import Error, log
+from .._errors import Error
+from .._fork import start_thread
 from .._http import escape
 from .._lookup import SharedList, latest_call
 from .._saved_list import SavedList
@@ -59,7 +61,7 @@ class DaemonStatus:
         if self._watched_in != read.process:
             with self._session.lock:
                 if self._watched_in != read.process:
-                    threading.Thread(target=self._run, name="grapevine reads", daemon=True).start()
+                    start_thread("grapevine reads", self._run)
                     self._watched_in = read.process
 
     def forget(self, read: "Unanswered") -> None:
@@ -69,7 +71,7 @@ class DaemonStatus:
         # The child of a fork must not end the connections of its parent.
         self._reads -= {each for each in self._reads.copy() if each.process != os.getpid()}
         while True:
-            time.sleep(_INTERVAL_SECONDS)
+            Deadline(_INTERVAL_SECONDS).sleep()
             with self._session.lock:
                 self._watched_in = 0  # This is first, so that `watch` cannot miss the end.
                 if not self._reads:
@@ -94,7 +96,7 @@ class DaemonStatus:
             return list(self._session.http.request("GET", path, None, deadline)[field])
         except Error as failure:
             if not self._has_logged:
-                log.warning("grapevine: cannot read the status: %s", failure)
+                background_log.warning("grapevine: cannot read the status: %s", failure)
             self._has_logged = True
             return []
 
