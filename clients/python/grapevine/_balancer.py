@@ -105,6 +105,7 @@ class Attempts:
     def __init__(self, balancer: Balancer, first: Instance, is_idempotent: bool) -> None:
         balancer.count_call(first)
         self.instance = first
+        self.was_cut = False  # An adapter has ended an attempt whose instance failed its checks.
         self._balancer = balancer
         self._repetitions_left = _REPETITIONS_MAX if is_idempotent else 0
         self._tried: list[str] = []

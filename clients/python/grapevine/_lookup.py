@@ -94,12 +94,15 @@ class SharedList(Part):
 
     def _hold(self, proposed: Deadline) -> None:
         """A saved list that nobody has followed may have missed a drain."""
-        shared = _restart_deadlines.setdefault(os.getpid(), proposed)
+        proposed = proposed.at_most(_RESTART_SECONDS_MAX - self.saved.waited_seconds())
+        end = _restart_deadlines.setdefault(os.getpid(), proposed).at_most(proposed.left())
 
         def is_decided() -> bool:
             return bool(self.version or self._error or is_denial(self._session.failure))
 
-        while not is_decided() and (left := min((limit := self._hold_limit).left(), shared.left())):
+        if not is_decided() and 0 < end.left() <= self._hold_limit.left():
+            self.saved.mark_waited()
+        while not is_decided() and (left := min((limit := self._hold_limit).left(), end.left())):
             self._changed.wait(
                 lambda: is_decided() or self._hold_limit is not limit, Deadline(left)
             )

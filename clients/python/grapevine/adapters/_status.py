@@ -5,6 +5,7 @@ The routes of services would count the adapter as a reader, for which drains wai
 
 import contextvars
 import os
+import socket
 import threading
 import time
 from collections.abc import Callable
@@ -12,7 +13,7 @@ from typing import Self
 
 from .._background_log import background_log
 from .._balancer import key_of
-from .._errors import Error
+from .._errors import Error, Refused, Unavailable
 from .._fork import start_thread
 from .._http import escape
 from .._lookup import SharedList, latest_call
@@ -29,7 +30,7 @@ _INTERVAL_SECONDS = 0.5
 
 
 class DaemonStatus:
-    """A failure means "no", and the first one is logged."""
+    """No method fails; the first failure of a request is logged."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -47,9 +48,12 @@ class DaemonStatus:
         if (kept := self._verdicts.get(name)) and kept[1].left():
             return kept[0]
         deadline = Deadline(call_seconds and call_seconds / 2)
-        is_known = SavedList(self._session.http.settings, name, ()).exists() or any(
-            each["name"].lower() == name for each in self._ask("status", "services", deadline)
-        )
+        if SavedList(self._session.http.settings, name, ()).exists():
+            is_known = True
+        elif (services := self._ask("status", "services", deadline)) is None:
+            is_known = not _resolves(name)  # Only the daemon can still help, so the call waits.
+        else:
+            is_known = any(each["name"].lower() == name for each in services)
         if len(self._verdicts) >= NAMES_MAX:
             self._verdicts.clear()
         self._verdicts[name] = (is_known, Deadline(_VERDICT_SECONDS))
@@ -84,13 +88,15 @@ class DaemonStatus:
             f"{each['host_id']}/{each['instance']}"
             for name in {read.instance.name for read in reads}
             for each in self._ask(f"status/services/{escape(name)}", "instances", Deadline(None))
+            or ()
             if each["state"] in ("failing", "flapping")
         }
         for read in reads:
             if key_of(read.instance) in failing and read.can_repeat():
                 read.end()
 
-    def _ask(self, path: str, field: str, deadline: Deadline) -> list[Json]:
+    def _ask(self, path: str, field: str, deadline: Deadline) -> list[Json] | None:
+        """None if the daemon is away."""
         try:
             deadline = deadline.at_most(_ANSWER_SECONDS_MAX)
             return list(self._session.http.request("GET", path, None, deadline)[field])
@@ -98,16 +104,27 @@ class DaemonStatus:
             if not self._has_logged:
                 background_log.warning("grapevine: cannot read the status: %s", failure)
             self._has_logged = True
-            return []
+            is_starting = isinstance(failure, Refused) and failure.status == 503
+            return None if is_starting or isinstance(failure, Unavailable) else []
+
+
+def _resolves(name: str) -> bool:
+    try:
+        return bool(socket.getaddrinfo(name, None))
+    except (OSError, UnicodeError):
+        return False
 
 
 class Unanswered:
     """The block in which an attempt waits for the head of its answer.
 
-    For a GET or HEAD, another thread calls `interrupt` if the instance fails its checks.
+    For a GET or HEAD, another thread calls `interrupt` if the instance fails its checks. The
+    request itself may block those checks, so that happens once in a call, and only in the last
+    third of the caller's timeout.
     """
 
-    def __init__(self, status: DaemonStatus, method: str | None) -> None:
+    def __init__(self, status: DaemonStatus, method: str | None, timeout: float | None) -> None:
+        self._timeout = timeout
         self._status, self._is_read = status, method in ("GET", "HEAD")
         self._attempts, self._deadline = latest_call.get()
         self._lock = threading.Lock()
@@ -128,12 +145,21 @@ class Unanswered:
         unanswered.reset(self._token)
 
     def can_repeat(self) -> bool:
-        return self._attempts.can_repeat_unlisted(time.monotonic()) and self._deadline.left() > 0
+        left = self._deadline.left()
+        if self._attempts.was_cut or not left or (self._timeout and left > self._timeout / 3):
+            return False
+        return self._attempts.can_repeat_unlisted(time.monotonic())
+
+    def rest_seconds(self) -> float | None:
+        """The timeout of a repetition after a cut. None if the caller's own timeouts apply."""
+        if self._timeout and self._attempts.was_cut:
+            return max(self._deadline.left(), 0.001)  # urllib3 refuses a timeout of 0.
+        return None
 
     def end(self) -> None:
         with self._lock:
             if self.interrupt and not self.is_ended:
-                self.is_ended = True
+                self.is_ended = self._attempts.was_cut = True
                 self.interrupt()
 
 

@@ -34,6 +34,15 @@ def _origin(scheme: str, address: str, port: int) -> httpx.URL:
     return httpx.URL(scheme=scheme, host=address, port=port or None)
 
 
+def _within(seconds: float | None, request: httpx.Request) -> httpx.Request:
+    """Shortens the timeouts of the request of one attempt."""
+    if seconds:
+        given = request.extensions["timeout"]
+        timeouts = {step: min(limit or seconds, seconds) for step, limit in given.items()}
+        request.extensions = {**request.extensions, "timeout": timeouts}
+    return request
+
+
 class _Call:
     """One request by name, without its I/O."""
 
@@ -158,8 +167,9 @@ class _BlockingServices(_Services[httpx.BaseTransport], httpx.BaseTransport):
         try:
             # With HTTP/2, the end of the connection would also end other requests.
             method = None if self._has_http2 else call.request.method
-            with Unanswered(self._status, method) as waiting:
-                response = pool.handle_request(call.request_for(target, pool is self._given))
+            request = call.request_for(target, pool is self._given)
+            with Unanswered(self._status, method, call.seconds) as waiting:
+                response = pool.handle_request(_within(waiting.rest_seconds(), request))
             if waiting.is_ended:
                 response.close()
                 raise httpx.ReadError(FAILS_CHECKS)
@@ -197,7 +207,7 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
             await call.busy_answer.aclose()
         try:
             request = call.request_for(target, pool is self._given)
-            response = await self._send(pool, request)
+            response = await self._send(pool, request, call.seconds)
             if call.reads_body and isinstance(body := response.stream, httpx.AsyncByteStream):
                 try:
                     response.stream = httpx.ByteStream(b"".join([each async for each in body]))
@@ -207,7 +217,7 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
             call.judge_error(error)
         return call.judge_answer(response, target)
 
-    async def _send(self, pool: httpx.AsyncBaseTransport, request: httpx.Request) -> httpx.Response:
+    async def _send(self, pool: httpx.AsyncBaseTransport, request: httpx.Request, timeout: float | None) -> httpx.Response:
         loop, limit = asyncio.get_running_loop(), asyncio.timeout(None)
         task, cancellations = asyncio.current_task(), 0
 
@@ -223,9 +233,9 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
 
         try:
             async with limit:
-                with Unanswered(self._status, request.method) as waiting:
+                with Unanswered(self._status, request.method, timeout) as waiting:
                     waiting.interrupt = interrupt
-                    return await pool.handle_async_request(request)
+                    return await pool.handle_async_request(_within(waiting.rest_seconds(), request))
         except (TimeoutError, asyncio.CancelledError):
             # anyio 3 leaves its own cancellations counted, so ours may not become a TimeoutError.
             if not limit.expired() or (task and task.cancelling() > cancellations):

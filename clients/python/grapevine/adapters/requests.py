@@ -167,6 +167,7 @@ class _Call:
         self, via: HTTPAdapter, given: requests.PreparedRequest, name: str, options: dict[str, Any]
     ) -> None:
         self._adapter, self._name, self._options = via, name, options
+        self._seconds = _seconds(options.get("timeout"))
         self._request = _rules.copy(given)
         self._request.headers = given.headers.copy()
         self._request.headers.setdefault("Host", name)
@@ -183,7 +184,9 @@ class _Call:
             self.busy_answer = None
         token = _attempt.set(attempt := _Attempt(instance, self._has_small_body))
         try:
-            with Unanswered(status, self._request.method) as waiting:
+            with Unanswered(status, self._request.method, self._seconds) as waiting:
+                if rest := waiting.rest_seconds():
+                    self._options["timeout"] = rest
                 answer = self._adapter.send(self._request, **self._options)
             if waiting.is_ended:
                 answer.close()
