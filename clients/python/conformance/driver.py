@@ -250,8 +250,8 @@ class Driver:
                 return sorted(f"{each.id} {each.endpoint} {each.url}" for each in part.instances)
             case "instances":
                 return sorted(map(describe, part.instances))
-            case "is_stale":
-                return part.is_stale
+            case "is_stale" | "has_copy" | "is_connected" | "missed_cause":
+                return getattr(part, do)
             case "failed":
                 part.failed(next(each for each in part.instances if each.id == given["id"]))
             case "call":

@@ -4,7 +4,7 @@ import struct
 from collections.abc import Iterator
 
 from ._errors import Refused
-from ._values import Event, Json
+from ._values import Event, Json, to_bytes
 
 TOPIC_BYTES_MAX = 128
 PAYLOAD_BYTES_MAX = 1 << 20
@@ -22,7 +22,7 @@ def entry_of(topic: str, payload: str | bytes) -> bytes:
     if isinstance(payload, str):
         payload = payload.encode()
     elif type(payload) is not bytes:
-        payload = memoryview(payload).tobytes()  # The length of an array need not be in bytes.
+        payload = to_bytes(payload)  # The length of an array need not be in bytes.
     if len(name) > TOPIC_BYTES_MAX or len(payload) > PAYLOAD_BYTES_MAX:
         raise ValueError(
             f"the topic has {len(name)} bytes and the payload {len(payload)}; "

@@ -1,5 +1,6 @@
 """The client."""
 
+import functools
 import math
 import os
 from collections.abc import Callable, Mapping, Sequence
@@ -10,7 +11,7 @@ from ._discovery import Settings
 from ._endings import failure_of
 from ._errors import Refused
 from ._http import Http, escape
-from ._keys import FollowedKeys
+from ._keys import FollowedKeys, wait_for_copies
 from ._lookup import Lookup
 from ._publisher import Publisher, close_publishers, event_body, publish_one
 from ._queries import Handler
@@ -89,7 +90,7 @@ class Client:
 
     def subscribe(
         self,
-        *topics: str,
+        *topics: str | Sequence[str],
         members: bool = False,
         records: bool = False,
         keys: Sequence[str] = (),
@@ -98,13 +99,14 @@ class Client:
         from_oldest: bool = False,
     ) -> Subscription:
         """Follows patterns of topics, prefixes of keys, and so on. With none: all events."""
+        patterns = [pattern for each in topics for pattern in _texts(each)]
         wanted: Json = {
-            "topics": topics,
+            "topics": patterns,
             "members": members,
             "records": records,
             "state": _texts(keys),
             "services": _texts(services),
-            "events": bool(topics) or not (members or records or _texts(keys) or services),
+            "events": bool(patterns) or not (members or records or _texts(keys) or services),
             "from": "oldest" if from_oldest else "now",
         }
         if cursor:
@@ -178,16 +180,27 @@ class Client:
         deadline = self._http.deadline()
         return self._whole(self._on_key("GET", f"state/{escape(key)}", deadline), deadline)
 
-    def follow(self, prefix: str) -> FollowedKeys:
-        """Waits for the present keys that begin with `prefix`, and keeps a copy of them current."""
-        keys = FollowedKeys(self._session, prefix)
+    def follow(self, prefix: str, *, saved: bool = False) -> FollowedKeys:
+        """Waits for the present keys that begin with `prefix`, and keeps a copy of them current.
+
+        With `saved` it waits a second at most, and then begins with the copy that an earlier
+        process has saved, or with none. That file is not encrypted.
+        """
+        keys = FollowedKeys(self._session, prefix, saved)
         keys._open()
         return keys
 
     def put(self, key: str, value: str | bytes, ttl: float | None = None) -> Entry:
-        """With `ttl` the value expires after so many seconds."""
+        """With `ttl` the value expires after so many seconds.
+
+        It waits up to a second until the followed keys of this client have the write.
+        """
         lifetime: Json = {} if ttl is None else {"ttl_ms": math.ceil(ttl * 1000)}
-        return self._change(key, {"value_base64": to_base64(value), **lifetime})
+        deadline = self._http.deadline()
+        written = self._change(key, {"value_base64": to_base64(value), **lifetime})
+        get = functools.partial(self._on_key, "GET", f"state/{escape(key)}")
+        wait_for_copies(self._session, written, get, deadline)
+        return written
 
     def add(self, key: str, amount: int = 1) -> Entry:
         """Changes a counter."""

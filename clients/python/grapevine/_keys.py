@@ -1,12 +1,18 @@
 """Following the keys below a prefix of the shared map."""
 
 import time
+from collections.abc import Callable
 
 from ._background_log import background_log
-from ._errors import Refused, Unavailable
-from ._session import GRACE_SECONDS, Part, Session
+from ._errors import Error, Refused, Unavailable, log
+from ._saved_list import SavedKeys
+from ._session import GRACE_SECONDS, Part, Session, is_denial
 from ._values import Entry, Json, KeyChange, read_entry
 from ._waiting import Deadline
+
+_FIRST_KEYS_SECONDS_MAX = 1  # After that, the option `saved` uses the file.
+_OWN_WRITE_SECONDS_MAX = 1
+_OWN_WRITE_CHECK_SECONDS = 0.02  # A copy usually has a write within a millisecond.
 
 
 class FollowedKeys(Part):
@@ -15,10 +21,12 @@ class FollowedKeys(Part):
     _route = "keys"
     _continues_in_child = True
 
-    def __init__(self, session: Session, prefix: str) -> None:
+    def __init__(self, session: Session, prefix: str, saved: bool = False) -> None:
         super().__init__(session, {"prefix": prefix})
         self._current: dict[str, Entry] = {}  # Replaced, never changed.
         self._reported = self._current
+        self._saved = SavedKeys(session.http.settings, prefix) if saved else None
+        self._as_sent: dict[str, Json] = {}  # What the file gets.
         self._is_known = False
         self._listed_in: str | None = None  # The id of the session that keeps it current.
         self._problem: Refused | None = None
@@ -43,6 +51,12 @@ class FollowedKeys(Part):
         is_followed = not self._error and self._listed_in == self._session.id
         return not is_followed or time.monotonic() > self._session.fresh_until
 
+    @property
+    def has_copy(self) -> bool:
+        """False while neither the daemon nor a saved copy has said which keys there are."""
+        self._use()
+        return self._is_known
+
     def changes(self, timeout: float | None = None) -> list[KeyChange]:
         """Waits for keys that differ from the last call; at first all do. Empty after `timeout`."""
         deadline = Deadline(timeout)
@@ -66,16 +80,54 @@ class FollowedKeys(Part):
     def _open(self) -> None:
         session, deadline = self._session, self._session.http.deadline()
         try:
+            if self._saved:
+                return self._open_saved(self._saved, deadline.at_most(_FIRST_KEYS_SECONDS_MAX))
             session.add(self)
             self._wait(self._is_answered, deadline)
             if not self._is_known:
                 raise self._problem or Unavailable(f"no keys have arrived: {session.trouble()}")
         except BaseException as error:
             session.end(self)
+            if is_denial(session.failure):
+                self._refused()  # The session may have failed before it had this part.
             if isinstance(error, Refused) and error.field == "path":
                 detail = "the daemon is too old to follow keys"
                 raise Refused(404, detail, "upgrade and restart it", "path") from None
             raise
+
+    def _open_saved(self, saved: SavedKeys, deadline: Deadline) -> None:
+        session = self._session
+        session.add(self, deadline)
+        self._wait(lambda: self._is_known or self._problem or session.is_away(), deadline)
+        found = None if self._is_known else saved.load()
+        with session.lock:
+            if self._is_known:
+                return
+            if self._problem and self._is_answered():
+                raise self._problem
+            self._current = {data["key"]: read_entry(data) for data in found or ()}
+            self._is_known = found is not None
+        log.warning(
+            "grapevine: the keys below '%s' begin with %s: %s",
+            self._wanted["prefix"],
+            "no copy" if found is None else "a stale saved copy",
+            self._problem or session.trouble(),
+        )
+
+    def _reset_after_fork(self) -> None:
+        super()._reset_after_fork()
+        if self._saved:
+            self._saved.reset_after_fork()
+
+    def _refused(self) -> None:
+        if self._saved:
+            self._saved.save(None)
+
+    def _lags(self, key: str, wanted: Entry | None) -> bool:
+        if not key.startswith(self._wanted["prefix"]) or self._is_inherited or self.is_stale:
+            return False
+        own = self._current.get(key)
+        return (own and own.version) != (wanted and wanted.version)
 
     def _is_answered(self) -> bool:
         return self._is_known or (self._problem is not None and self._problem.status != 503)
@@ -91,8 +143,15 @@ class FollowedKeys(Part):
         return self._current
 
     def _deliver(self, item: Json) -> None:
+        if self._saved and item["type"] == "keys":
+            if item["is_whole"]:
+                self._as_sent.clear()
+            for key in item["removed"]:
+                self._as_sent.pop(key, None)
+            self._as_sent.update((data["key"], data) for data in item["changed"])
+            self._saved.save(list(self._as_sent.values()))
         super()._deliver(item)
-        if item["type"] == "stale" and self._is_known:
+        if item["type"] == "stale" and (self._is_known or self._saved):
             background_log.warning("grapevine: followed keys are stale: %s", self._problem)
 
     def _take(self, item: Json) -> None:
@@ -108,3 +167,23 @@ class FollowedKeys(Part):
             found.update((data["key"], read_entry(data)) for data in item["changed"])
             self._current, self._is_known = found, True
             self._listed_in = self._session.id or None
+
+
+def wait_for_copies(
+    session: Session, written: Entry, get: Callable[[Deadline], Json | None], deadline: Deadline
+) -> None:
+    """Waits until the current copies of the session have this write or a newer one."""
+    copies = [each for each in session.parts() if isinstance(each, FollowedKeys)]
+    wanted: Entry | None = written
+    deadline = deadline.at_most(_OWN_WRITE_SECONDS_MAX)
+
+    def have_all() -> bool:
+        copies[:] = [each for each in copies if each._lags(written.key, wanted)]
+        return not copies
+
+    while copies and not session.changed.wait(have_all, deadline.at_most(_OWN_WRITE_CHECK_SECONDS)):
+        # Versions have no order, and a copy can skip one. The daemon's present one is not older.
+        try:
+            wanted = read_entry(data) if (data := get(deadline)) else None
+        except Error:  # The time is over, or the daemon has gone. The write has still succeeded.
+            return

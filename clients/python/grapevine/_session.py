@@ -192,6 +192,9 @@ class Session:
     def trouble(self) -> str:
         return str(self.failure or "the daemon does not answer")
 
+    def parts(self) -> list[Part]:
+        return list(self._parts.copy().values())
+
     def has(self, part: Part) -> bool:
         return part._name in self._parts
 
@@ -224,8 +227,8 @@ class Session:
         if isinstance(part._error, Refused):
             part._check_open()
 
-    def add(self, part: Part) -> None:
-        deadline = self.http.deadline()
+    def add(self, part: Part, deadline: Deadline | None = None) -> None:
+        deadline = deadline or self.http.deadline()
         self.resume()
         try:
             with self.reporting_to_caller(part), self.lock:
@@ -397,6 +400,7 @@ class Session:
             if item["type"] == "session":
                 self._has_batches = item.get("has_batches", False)
                 fresh_seconds = 3 * item.get("heartbeat_ms", 15_000) / 1000
+                self.fresh_until = time.monotonic() + fresh_seconds
                 self._restore(item["id"])
                 self._writer = start_thread("grapevine parts", lambda: self._write(stream))
             elif item["type"] == "ended":

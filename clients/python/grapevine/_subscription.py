@@ -1,12 +1,13 @@
 """Following events and changes."""
 
 import collections
+import time
 from typing import Self
 
 from ._batch import cursor_after
 from ._errors import Closed
 from ._session import Part, Session
-from ._values import Event, Item, Json, read_item
+from ._values import Event, Item, Json, Missed, read_item
 from ._waiting import Deadline, Signal
 
 
@@ -23,6 +24,19 @@ class Subscription(Part):
         self._batch: Json | None = None  # Its events change the position only when that is needed.
         self._sequence = 0  # Of the last event that the application has got from it.
         self._position: dict[str, str] = {}
+        self._missed_cause = ""
+
+    @property
+    def is_connected(self) -> bool:
+        """False while the daemon is away or silent, and after the subscription has ended."""
+        session = self._session
+        session.resume()
+        return bool(session.id) and not self._error and time.monotonic() <= session.fresh_until
+
+    @property
+    def missed_cause(self) -> str:
+        """The cause of the last `Missed` that you have got, such as "daemon_restart", or ""."""
+        return self._missed_cause
 
     @property
     def cursor(self) -> str:
@@ -66,6 +80,8 @@ class Subscription(Part):
                     return data
                 self._pass(data)
                 if item := read_item(data):
+                    if isinstance(item, Missed):
+                        self._missed_cause = data.get("cause", "")
                     return item
             if self._is_detached():
                 self._session.enqueue(self)

@@ -200,8 +200,20 @@ class QueryResult:
 Item = Event | Gap | Missed | MemberChange | RecordChange | KeyChange | ServiceChange
 
 
+def to_bytes(data: str | bytes) -> bytes:
+    if isinstance(data, str):
+        return data.encode()
+    try:
+        return data if type(data) is bytes else memoryview(data).tobytes()
+    except TypeError:
+        raise TypeError(
+            f"a payload or value cannot be of the type {type(data).__name__}; "
+            "pass str or bytes, such as json.dumps(value)"
+        ) from None
+
+
 def to_base64(data: str | bytes) -> str:
-    return base64.b64encode(data.encode() if isinstance(data, str) else data).decode()
+    return base64.b64encode(to_bytes(data)).decode()
 
 
 def bytes_at(data: Json, key: str) -> bytes | None:

@@ -63,6 +63,14 @@ class Subscription(_Part[_subscription.Subscription]):
     def cursor(self) -> str:
         return self._inner.cursor
 
+    @property
+    def is_connected(self) -> bool:
+        return self._inner.is_connected
+
+    @property
+    def missed_cause(self) -> str:
+        return self._inner.missed_cause
+
     def __aiter__(self) -> Self:
         return self
 
@@ -200,6 +208,10 @@ class FollowedKeys(_Part[_keys.FollowedKeys]):
     @property
     def is_stale(self) -> bool:
         return self._inner.is_stale
+
+    @property
+    def has_copy(self) -> bool:
+        return self._inner.has_copy
 
     async def changes(self) -> list[KeyChange]:
         while True:
