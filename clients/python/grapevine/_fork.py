@@ -7,7 +7,6 @@ the parent. So the child closes its copies of all sockets, and every client repl
 The child connects when it first needs the daemon, because most children never do.
 """
 
-import contextlib
 import contextvars
 import os
 import socket
@@ -48,9 +47,12 @@ def start_thread(name: str, work: Callable[[], object]) -> threading.Thread:
 
     def run() -> None:
         _thread_process_id.set(process_id)
-        with contextlib.suppress(_InheritedThread):
+        try:
             end_inherited_thread()
             work()
+        except _InheritedThread:
+            # The fork has removed the thread from Python's list, and its end would print an error.
+            threading.current_thread()
 
     thread = threading.Thread(target=run, name=name, daemon=True)
     thread.start()

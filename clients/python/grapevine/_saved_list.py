@@ -219,7 +219,9 @@ def _logging_failure(folder: Path) -> Iterator[None]:
         yield
     except (OSError, ValueError, RecursionError, Unavailable) as failure:
         if _is_first_time(_logged, folder):
-            background_log.warning("grapevine: cannot use the saved lists in %s: %s", folder, failure)
+            background_log.warning(
+                "grapevine: cannot use the saved lists in %s: %s", folder, failure
+            )
 
 
 def _check_private(folder: Path) -> None:

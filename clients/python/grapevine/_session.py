@@ -23,7 +23,13 @@ from ._background_log import background_log
 from ._batch import read_events
 from ._endings import failure_of, failure_of_process
 from ._errors import Closed, Error, Refused, Unavailable, log
-from ._fork import check_for_fork, end_inherited_thread, parents_instances, start_thread, watch_forks
+from ._fork import (
+    check_for_fork,
+    end_inherited_thread,
+    parents_instances,
+    start_thread,
+    watch_forks,
+)
 from ._http import Http, cut, escape, pauses
 from ._values import Json
 from ._waiting import Cancellation, Deadline, Signal

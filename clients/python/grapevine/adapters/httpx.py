@@ -217,7 +217,9 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
             call.judge_error(error)
         return call.judge_answer(response, target)
 
-    async def _send(self, pool: httpx.AsyncBaseTransport, request: httpx.Request, timeout: float | None) -> httpx.Response:
+    async def _send(
+        self, pool: httpx.AsyncBaseTransport, request: httpx.Request, timeout: float | None
+    ) -> httpx.Response:
         loop, limit = asyncio.get_running_loop(), asyncio.timeout(None)
         task, cancellations = asyncio.current_task(), 0
 
