@@ -3,7 +3,8 @@
 import concurrent.futures
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from itertools import repeat
 from typing import Any
 
 from languages import PATIENCE_SECONDS, Failure
@@ -80,19 +81,21 @@ def check_clean_restarts(drivers: list[Driver]) -> dict[str, str]:
     """Every second daemon has no Unix socket. Returns what went wrong, by driver."""
     writers = [_Writer(each) for each in drivers]
     with World() as world, concurrent.futures.ThreadPoolExecutor(len(writers)) as pool:
+
+        def begin(action: Callable[[_Writer], None], place: str) -> Iterator[None]:
+            return pool.map(_Writer.attempt, writers, repeat(action), repeat(place))
+
         for driver in drivers:
             world.callback(driver.obey, "crash", {})  # No verb closes the client of b.
         world.start("b")
         world.start("a")
-        list(pool.map(lambda each: each.attempt(lambda it: it.connect(world), "start"), writers))
+        list(begin(lambda each: each.connect(world), "the start"))
         for number in range(1, RESTARTS + 1):
             place = f"restart {number}, on {'the Unix socket' if number % 2 else 'TCP'}"
             has_stopped = threading.Event()
             for writer in writers:
                 writer.has_begun.clear()
-            writing = pool.map(
-                lambda each: each.attempt(lambda it: it.write_until(has_stopped), place), writers
-            )
+            writing = begin(lambda each: each.write_until(has_stopped), place)
             try:
                 for writer in writers:
                     writer.has_begun.wait(PATIENCE_SECONDS)
@@ -101,6 +104,6 @@ def check_clean_restarts(drivers: list[Driver]) -> dict[str, str]:
                 has_stopped.set()
             world.start("a", ["--http-socket", ""] if number % 2 else [])
             list(writing)
-            list(pool.map(lambda each: each.attempt(_Writer.check, place), writers))
-        list(pool.map(lambda each: each.attempt(_Writer.check_keys, "the keys"), writers))
+            list(begin(_Writer.check, place))
+        list(begin(_Writer.check_keys, "the keys"))
     return {each.driver.name: each.failure for each in writers if each.failure}
