@@ -38,10 +38,10 @@ class Driver:
         method: str = "GET",
         body: str | None = None,
         headers: dict[str, str] | None = None,
-        timeout_ms: int = 30_000,
+        timeout_ms: int | None = 30_000,
         is_plain: bool = False,
     ) -> Any:
-        options: dict[str, Any] = {"headers": headers, "timeout": timeout_ms / 1000}
+        options: dict[str, Any] = {"headers": headers, "timeout": timeout_ms and timeout_ms / 1000}
         options["data" if KIND == "requests" else "content"] = body and body.encode()
         request = functools.partial(http_client(is_plain).request, method, url, **options)
         try:

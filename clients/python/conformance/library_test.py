@@ -30,6 +30,7 @@ import requests
 from grapevine._balancer import Attempts, Balancer, key_of
 from grapevine._values import read
 from grapevine.adapters._rules import without_port
+from process_test import ProcessTest  # noqa: F401 (unittest finds it here)
 from publishing_test import PublishingTest  # noqa: F401 (unittest finds it here)
 
 SUITE_SECONDS_MAX = 240
