@@ -1,0 +1,166 @@
+"""Programs that a release has broken, each beside the program that asked for that change.
+
+The tests make namespaces, in which they have the port 80 and reach no name server.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "clients/conformance"))
+
+from adapters import ERROR, OK, Caller, start_adapter
+from backends import Backends
+from languages import BINARY, BUILT, PATIENCE_SECONDS, Program, environment, install
+from world import World, expect
+
+pytestmark = pytest.mark.isolated
+
+SHORT_JOB = """
+import asyncio, sys, grapevine.aio
+async def main():
+    async with grapevine.aio.Client() as client:
+        try:
+            async with asyncio.timeout(int(sys.argv[1])):
+                print((await client.lookup("web")).pick().port)
+        except TimeoutError:
+            print("too late")
+asyncio.run(main())
+"""
+
+
+@pytest.fixture(scope="session")
+def library() -> Path:
+    """With this scope it is installed before a test is isolated from the registries."""
+    install(["python"])
+    return BUILT / "python"
+
+
+@pytest.fixture
+def world() -> Iterator[World]:
+    with World() as made:
+        made.start("a")
+        yield made
+
+
+@pytest.fixture(params=["requests", "httpx", "httpx-async"])
+def caller(request: pytest.FixtureRequest, library: Path) -> Iterator[Caller]:
+    with Caller() as made:
+        made.start(library / f"adapter-{request.param}")
+        yield made
+
+
+def start(world: World, *command: str | Path) -> Program:
+    program = start_adapter(*command, GRAPEVINE_STATE=f"{world.root}/a",
+                            GRAPEVINE_LISTS=f"{world.root}/lists", PYTHONPATH=f"{BUILT}/python")
+    world.callback(program.kill)
+    return program
+
+
+def grapevine(world: World, *arguments: str, output: int = subprocess.PIPE) -> str:
+    return subprocess.run([BINARY, *arguments], env=environment(GRAPEVINE_STATE=f"{world.root}/a"),
+                          stdout=output, text=True, check=True, timeout=PATIENCE_SECONDS).stdout
+
+
+class TestARequestAtAnInstanceThatFailsItsChecks:
+    def test_a_slow_report_is_made_once(self, caller: Caller) -> None:
+        caller.begin("GET", name := caller.checked_service(3), "hold/ok", timeout_ms=600_000)
+        port, release = caller.wait_until_held()
+        caller.report(name, port, "critical")
+        time.sleep(1.5)  # An adapter asks for the reason twice a second.
+        release.set()
+        assert len(caller.finish({"status": 200, "body": "hold"})) == 1
+
+    def test_a_read_leaves_a_hung_instance_within_its_timeout(self, caller: Caller) -> None:
+        begun = time.monotonic()
+        caller.begin("GET", name := caller.checked_service(3), "hold/ok", timeout_ms=9000)
+        caller.report(name, caller.wait_until_held()[0], "critical")
+        assert len(caller.finish(OK)) == 2
+        assert time.monotonic() - begun >= 6
+
+    def test_the_repetition_gets_only_the_rest(self, caller: Caller) -> None:
+        caller.begin("GET", name := caller.checked_service(3), "hold/hold", timeout_ms=9000)
+        caller.report(name, caller.wait_until_held()[0], "critical")
+        release = caller.wait_until_held()[1]
+        time.sleep(6)  # This is more than the last third, and less than a whole timeout.
+        release.set()
+        assert len(caller.finish(ERROR)) == 2
+
+
+@pytest.mark.usefixtures("library")
+class TestAShortJobWithoutItsDaemon:
+    def job(self, world: World, seconds: int) -> Program:
+        return start(world, sys.executable, "-c", SHORT_JOB, str(seconds))
+
+    def save_list(self, world: World) -> None:
+        world.instances("a", "web", 1)
+        assert self.job(world, 600).process.wait(PATIENCE_SECONDS) == 0
+
+    def test_only_the_first_run_waits_in_vain(self, world: World) -> None:
+        self.save_list(world)
+        world.kill("a", "TERM")
+        assert [self.job(world, 3).read() for _ in range(3)][1:] == ["1", "1"]
+
+    def test_a_run_during_a_restart_does_not_call_a_drained_instance(self, world: World) -> None:
+        self.save_list(world)
+        world.instances("a", "web", 2)
+        world.http("a", "services/web-1", "DELETE")
+        world.kill("a", "TERM")
+        job = self.job(world, 600)
+        expect(lambda: world.waited_lists(f"{world.root}/lists"), 1)
+        world.start("a")
+        assert job.read() == "2"
+
+
+class TestPort80BeforeTheDaemonRuns:
+    def test_a_service_is_reached_when_the_daemon_starts(self, library: Path, world: World) -> None:
+        port = world.enter_context(Backends()).start()
+        world.http("a", "services/web", "PUT", {"name": "web", "port": port})
+        world.kill("a", "TERM")
+        program = start(world, library / "adapter-requests")
+        program.write(json.dumps({"do": "send", "url": "http://web:80/"}))
+        expect(lambda: "cannot read the status" in program.errors(), True)
+        world.start("a")
+        assert json.loads(program.read()) == OK
+
+    def test_an_ordinary_host_is_reached_without_it(self, library: Path, world: World) -> None:
+        world.enter_context(Backends()).start(80)
+        world.write("hosts", "127.0.0.1 legacy\n")
+        subprocess.run(["mount", "--bind", world.root / "hosts", "/etc/hosts"], check=True)
+        world.kill("a", "TERM")
+        program = start(world, library / "adapter-requests")
+        assert program.obey("send", url="http://legacy:80/") == OK
+
+
+class TestServiceShow:
+    def test_a_pipe_gets_only_the_table(self, world: World) -> None:
+        world.instances("a", "web", 2)
+        assert len(grapevine(world, "service", "show", "web").splitlines()[1:]) == 2
+
+    def test_a_terminal_also_gets_the_trial(self, world: World) -> None:
+        world.instances("a", "web", 2)
+        reader, terminal = os.openpty()
+        world.callback(os.close, terminal)
+        grapevine(world, "service", "show", "web", output=terminal)
+        os.write(terminal, b"end\n")
+        with open(reader) as screen:
+            assert "ports:" in "".join(iter(screen.readline, "end\n"))
+
+
+class TestStoppingTheLastInstance:
+    def stop(self, world: World) -> dict[str, object]:
+        server = start(world, "sleep", "600").process
+        grapevine(world, "service", "register", "web", "--id=web-1", f"--pid={server.pid}")
+        return dict(json.loads(grapevine(world, "service", "stop", "web-1", "--json")))
+
+    def test_a_script_finds_it_confirmed(self, world: World) -> None:
+        assert self.stop(world)["is_confirmed"] is True
+
+    def test_a_unit_waits_for_no_reader(self, world: World) -> None:
+        assert self.stop(world)["is_wait_skipped"] is True
