@@ -23,7 +23,7 @@ func New(options Options) (*Client, error) {
 		return nil, err
 	}
 	s := &session{http: http, stop: stop}
-	saved := &savedLists{folder: findSavedFolder(), options: &http.Options}
+	saved := &savedLists{folder: findSavedFolder(), options: &http.Options, log: &http.log}
 	lists := &listRegistry{session: s, saved: saved, byKey: map[string]*list{}}
 	return &Client{http, s, lists, &senders{}}, nil
 }
@@ -33,6 +33,7 @@ func New(options Options) (*Client, error) {
 func (c *Client) Close() {
 	c.senders.close()
 	c.session.close()
+	c.http.log.flush(context.Background())
 }
 
 // Ready waits until the daemon has all registrations and subscriptions of this client.

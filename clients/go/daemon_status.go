@@ -60,7 +60,7 @@ func (s *session) askStatus(ctx context.Context, path string, answer any) {
 	defer cancel()
 	err := s.http.do(limited, call{method: "GET", path: path, answer: answer})
 	if err != nil && ctx.Err() == nil {
-		statusFailure.Do(func() { s.http.OnError(fmt.Errorf("cannot read the status: %w", err)) })
+		statusFailure.Do(func() { s.http.log.add(fmt.Errorf("cannot read the status: %w", err)) })
 	}
 }
 

@@ -28,7 +28,7 @@ type Options struct {
 	CA        string // A PEM file with the certificate authorities to trust.
 	// How long a request waits for a daemon that is away or busy. Default: 30 seconds.
 	Timeout time.Duration
-	// Gets the failures in the background; it must not call the client. Default: the standard log.
+	// Gets the failures in the background, and may publish them. Default: the standard log.
 	OnError func(error)
 }
 

@@ -30,6 +30,7 @@ type endpoint struct {
 type requester struct {
 	Options
 	life     context.Context
+	log      backgroundLog
 	trust    *x509.CertPool
 	overlay  atomic.Value
 	mutex    sync.Mutex
@@ -49,6 +50,7 @@ func newRequester(life context.Context, options Options) (*requester, error) {
 		return nil, err
 	}
 	r := &requester{Options: options, life: life}
+	r.log.onError = options.OnError
 	r.overlay.Store(options.Overlay)
 	if options.CA != "" {
 		content, err := os.ReadFile(options.CA)

@@ -123,8 +123,8 @@ func (k *FollowedKeys) take(item *wireItem, line []byte) error {
 	}
 	if item.Type == "stale" {
 		k.source, k.problem = nil, &news.Problem
-		if k.current != nil { // OnError may read the copy, whose mutex is held here.
-			go k.session.http.OnError(fmt.Errorf("followed keys are stale: %w", k.problem))
+		if k.current != nil {
+			k.session.http.log.add(fmt.Errorf("followed keys are stale: %w", k.problem))
 		}
 		return nil
 	}

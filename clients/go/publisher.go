@@ -55,8 +55,7 @@ func (s *senders) close() {
 	_ = s.until(context.Background(), func() bool { return s.count == 0 }) // Only a context fails.
 }
 
-// Publisher makes a buffered publisher. Its failures also go to OnError, which must not wait for
-// this publisher or close the client.
+// Publisher makes a buffered publisher. Its failures also go to OnError.
 func (c *Client) Publisher() *Publisher { return &Publisher{client: c} }
 
 // Publish copies the event into the buffer. While that is full, it waits until ctx ends. After an
@@ -87,6 +86,7 @@ func (p *Publisher) Flush(ctx context.Context) error {
 	var failures []PublishFailure
 	p.read(func() { failures, p.failures = p.failures, nil })
 	if failures != nil {
+		p.client.http.log.flush(ctx)
 		return &PublishError{failures}
 	}
 	return nil
@@ -216,7 +216,7 @@ func (p *Publisher) abandon(cause error) {
 func (p *Publisher) settle(count uint64, err error) {
 	failure := PublishFailure{p.settled, p.settled + count - 1, err, mayBePublished(err)}
 	if err != nil {
-		p.client.http.OnError(&PublishError{[]PublishFailure{failure}})
+		p.client.http.log.add(&PublishError{[]PublishFailure{failure}})
 	}
 	p.update(func() {
 		if p.settled += count; err != nil {

@@ -20,6 +20,7 @@ const (
 type savedLists struct {
 	folder   savedFolder
 	options  *Options
+	log      *backgroundLog
 	reported sync.Once
 }
 
@@ -133,10 +134,9 @@ func (s *savedList) locate() bool {
 	return true
 }
 
-// report uses a goroutine, because the application's code must not run with the mutex of a list.
 func (s *savedLists) report(err error) {
 	if err != nil {
 		err = fmt.Errorf("cannot use saved lists: %w", err)
-		s.reported.Do(func() { go s.options.OnError(err) })
+		s.reported.Do(func() { s.log.add(err) })
 	}
 }

@@ -183,7 +183,7 @@ func (s *session) insert(ctx context.Context, p *part) error {
 func (s *session) attach(ctx context.Context, p *part) error {
 	_ = await(ctx, s.enqueue(func() {
 		if err := s.putIfDue(p); err != nil && ctx.Err() != nil {
-			s.http.OnError(err)
+			s.http.log.add(err)
 		}
 	}))
 	return p.Err()
@@ -297,7 +297,7 @@ func (s *session) drop(err error) (wasReady bool) {
 	var before error
 	s.update(func() { before, wasReady, s.failure, s.isReady = s.failure, s.isReady, err, false })
 	if err != ErrClosed && (before == nil || before.Error() != err.Error()) {
-		s.http.OnError(err)
+		s.http.log.add(err)
 	}
 	return wasReady
 }
@@ -320,7 +320,7 @@ func (s *session) restore(opened *stream) {
 	s.stream.Store(opened)
 	s.parts.Range(func(_, p any) bool {
 		if err := s.putIfDue(p.(*part)); err != nil {
-			s.http.OnError(err)
+			s.http.log.add(err)
 		}
 		return true
 	})

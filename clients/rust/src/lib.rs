@@ -4,6 +4,7 @@
 //! The feature `tls` adds `https://`. The feature `stream` makes a [`Subscription`] a `Stream`.
 #![forbid(unsafe_code)]
 
+mod background_log;
 mod balancer;
 mod batch;
 mod builders;

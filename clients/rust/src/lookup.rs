@@ -1,3 +1,4 @@
+use crate::background_log::log_later;
 use crate::balancer::{by_weight, Attempts, Balancer};
 use crate::error::{unavailable, CallError, Error, Result};
 use crate::monitor::lock;
@@ -123,7 +124,7 @@ impl Part<Instances> {
         if self.is_load_due() && self.error.is_none() {
             self.kind.load_at = None;
             if let Some(Err(error)) = self.kind.saved.load().map(|item| self.kind.apply(&item)) {
-                log::warn!("cannot use a saved list: {error}");
+                log_later!(Warn, "cannot use a saved list: {error}");
             }
         }
     }

@@ -36,8 +36,8 @@ impl<T: ?Sized> Monitor<T> {
 }
 
 impl<T> Monitor<T> {
-    pub fn new(state: T) -> Self {
-        Self { changed: Condvar::new(), waker: Mutex::default(), state: Mutex::new(state) }
+    pub const fn new(state: T) -> Self {
+        Self { changed: Condvar::new(), waker: Mutex::new(None), state: Mutex::new(state) }
     }
 
     /// Also returns after the timeout.

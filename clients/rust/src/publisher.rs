@@ -1,3 +1,4 @@
+use crate::background_log::{self, log_later};
 use crate::batch::{entries, BatchEntry};
 use crate::deadline::Deadline;
 use crate::error::{unavailable, Error, PublishFailure, Result};
@@ -95,8 +96,12 @@ impl fmt::Debug for Publisher {
 }
 
 fn wait_for_answers(outbox: &Monitor<Outbox>, timeout: Duration) -> bool {
-    let count = outbox.lock().added_count;
-    outbox.wait(timeout, |it| it.done_count >= count).done_count >= count
+    let (count, deadline) = (outbox.lock().added_count, Deadline::after(timeout));
+    let is_done = outbox.wait(timeout, |it| it.done_count >= count).done_count >= count;
+    if !outbox.lock().failures.is_empty() {
+        background_log::flush(deadline.left());
+    }
+    is_done
 }
 
 /// Those of one client.
@@ -214,7 +219,7 @@ impl Sender {
 
     fn fail(&self, numbers: Range<u64>, error: Error) {
         let failure = PublishFailure { first: numbers.start, last: numbers.end - 1, error };
-        log::error!("{failure}");
+        log_later!(Error, "{failure}");
         self.outbox.lock().add_failure(failure);
     }
 }

@@ -1,3 +1,4 @@
+use crate::background_log::log_later;
 use crate::http::{call, escape, Http};
 use crate::part::{Handle, Kind};
 use crate::values::{base64, bytes, name};
@@ -82,7 +83,7 @@ impl Kind for Dispatcher {
 }
 
 fn log_failure(name: &str, reason: impl std::fmt::Display) {
-    log::error!("no answer to the query '{name}': {reason}");
+    log_later!(Error, "no answer to the query '{name}': {reason}");
 }
 
 impl Client {

@@ -1,6 +1,7 @@
 //! The file in which a new client finds the last list of a lookup while its daemon is away.
 //! The rules are in clients/conformance/README.md. The first failure of a process is logged.
 
+use crate::background_log::log_later;
 use crate::connection::Fallible;
 use crate::options::{variable, Options};
 use crate::Instance;
@@ -241,7 +242,7 @@ fn logged<T>(result: Fallible<T>) -> Option<T> {
     static HAS_LOGGED: AtomicBool = AtomicBool::new(false);
     match &result {
         Err(error) if !HAS_LOGGED.swap(true, Relaxed) => {
-            log::warn!("cannot use saved lists: {error}")
+            log_later!(Warn, "cannot use saved lists: {error}")
         }
         _ => {}
     }

@@ -1,6 +1,7 @@
 //! The one stream of a client. One thread reads it, and another sends the requests about its parts.
 //! Callers only wait for these threads, so they can give up without harm.
 
+use crate::background_log::{self, log_later};
 use crate::batch::ReceivedBatch;
 use crate::connection::read_line;
 use crate::deadline::Deadline;
@@ -94,6 +95,7 @@ impl Session {
         for each in threads.into_iter().filter(|it| it.thread().id() != thread::current().id()) {
             each.join().ok(); // A panic of that thread has been printed.
         }
+        background_log::flush(deadline.left());
     }
 
     fn write(&self) {
@@ -134,7 +136,7 @@ impl Session {
                 link.forget(*name);
                 drop(link);
                 if !has_caller {
-                    log::error!("the daemon has refused a part of the session: {no}");
+                    log_later!(Error, "the daemon has refused a part of the session: {no}");
                 }
             }
         }
@@ -175,7 +177,7 @@ impl Session {
             link.failure.replace(error.clone()).as_ref() != Some(&error) && !link.is_closed
         });
         if is_new {
-            log::warn!("{error} (trying again)");
+            log_later!(Warn, "{error} (trying again)");
         }
     }
 
@@ -225,7 +227,7 @@ impl Session {
                     part.kind.take(&item).map(|()| part.kind.warning())
                 })?;
                 if let Some(text) = warning {
-                    log::warn!("{text}");
+                    log_later!(Warn, "{text}");
                 }
             }
         }

@@ -67,6 +67,7 @@ public final class Client implements AutoCloseable {
     publishers.close();
     session.close(limit());
     publishQueue.release();
+    BackgroundLog.flush();
   }
 
   /** Waits until the daemon has all registrations and subscriptions of this client. */

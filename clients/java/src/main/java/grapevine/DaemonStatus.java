@@ -69,7 +69,7 @@ final class DaemonStatus {
       var limit = TimeLimit.after(ANSWER_TIME_MAX);
       return lookups.session.http.request("GET", path, null, limit, Duration.ZERO);
     } catch (RuntimeException failure) {
-      if (!hasWarned.getAndSet(true)) Session.warn("cannot read the status: " + failure);
+      if (!hasWarned.getAndSet(true)) BackgroundLog.warn("cannot read the status: " + failure);
       return new Json(null);
     }
   }

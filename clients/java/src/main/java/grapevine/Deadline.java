@@ -50,7 +50,7 @@ final class Deadline {
     try {
       connection.close();
     } catch (IOException failure) {
-      Session.warn("cannot close a connection: " + failure);
+      BackgroundLog.warn("cannot close a connection: " + failure);
     }
   }
 }

@@ -84,7 +84,7 @@ public final class FollowedKeys extends Part {
       int status = (int) why.number("status");
       problem = new Refused(status, why.text("detail"), why.text("cure"), why.text("field"));
       listedIn = "";
-      if (isKnown) Session.warn("followed keys are stale: " + problem.getMessage());
+      if (isKnown) BackgroundLog.warn("followed keys are stale: " + problem.getMessage());
     } else if (item.text("type").equals("keys")) {
       SortedMap<String, Json> found =
           item.is("is_whole") ? new TreeMap<>() : new TreeMap<>(current);

@@ -21,7 +21,7 @@ public final class Handler extends Part {
   void take(Json item) {
     if (!item.text("type").equals("query")) return;
     if (room.tryAcquire()) Session.thread(() -> reply(item.get("query"))).start();
-    else Session.warn("a query gets no answer: " + RUNNING_MAX + " are running");
+    else BackgroundLog.warn("a query gets no answer: " + RUNNING_MAX + " are running");
   }
 
   private void reply(Json query) {

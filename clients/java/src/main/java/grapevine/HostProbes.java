@@ -59,7 +59,7 @@ final class HostProbes {
       // The JDK has no type for a network without a route.
       if (String.valueOf(failure.getMessage()).contains("unreachable")) return true;
       boolean isRefusal = failure instanceof ConnectException;
-      if (!isRefusal) Session.warn("cannot probe " + instance.authority() + ": " + failure);
+      if (!isRefusal) BackgroundLog.warn("cannot probe " + instance.authority() + ": " + failure);
       return false;
     }
   }

@@ -48,7 +48,7 @@ final class ListFolder {
     try {
       action.run(open().resolve(hash(key) + ".json"));
     } catch (IOException | NoSuchAlgorithmException | RuntimeException failure) {
-      if (!hasWarned.getAndSet(true)) Session.warn("cannot use saved lists: " + failure);
+      if (!hasWarned.getAndSet(true)) BackgroundLog.warn("cannot use saved lists: " + failure);
     }
   }
 

@@ -117,6 +117,7 @@ public final class Publisher implements AutoCloseable {
     } catch (InterruptedException interruption) {
       isInterrupted = true;
     }
+    BackgroundLog.flush();
     if (isInterrupted) Thread.currentThread().interrupt();
   }
 
@@ -145,7 +146,6 @@ public final class Publisher implements AutoCloseable {
   }
 
   private void finish(EventBatch batch, BatchDelivery delivery) {
-    List<Failure> failed;
     synchronized (lock) {
       finishedCount += batch.count();
       if (delivery.outage() != null && !waiting.isEmpty()) {
@@ -155,10 +155,10 @@ public final class Publisher implements AutoCloseable {
         waiting.clear();
         waitingBytes = 0;
       }
-      failed = delivery.failures.take();
+      List<Failure> failed = delivery.failures.take();
       failed.forEach(failures::add);
+      if (!failed.isEmpty()) BackgroundLog.warn(new NotPublished(failed).getMessage());
       lock.notifyAll();
     }
-    if (!failed.isEmpty()) Session.warn(new NotPublished(failed).getMessage());
   }
 }

@@ -270,7 +270,7 @@ final class Session {
       if (refused.status == 404 && !refused.field.equals("path")) throw refused;
       if (refused.status >= 500 || Set.of(401, 429).contains(refused.status)) throw refused;
       if (!refuse(part, refused))
-        warn("one of the " + part.route + " has ended: " + refused.getMessage());
+        BackgroundLog.warn("one of the " + part.route + " has ended: " + refused.getMessage());
     } finally {
       part.answered(answer);
     }
@@ -305,7 +305,7 @@ final class Session {
     if (stream != null) Deadline.close(stream);
     if (writer != Thread.currentThread()) writer.interrupt();
     if (!http.isClosed && !reason.toString().equals(String.valueOf(failure))) {
-      warn(reason.getMessage() + " (trying again)");
+      BackgroundLog.warn(reason.getMessage() + " (trying again)");
     }
     failure = reason;
     parts.values().forEach(part -> part.streamFailed(statusOf(reason)));
