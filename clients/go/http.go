@@ -3,13 +3,11 @@ package grapevine
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -143,10 +141,10 @@ func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
 			return nil, err
 		}
 	}
-	var isConnected atomic.Bool
+	var wasSent atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { isConnected.Store(false) },
-		GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) },
+		GetConn: func(string) { wasSent.Store(false) },
+		GotConn: func(got httptrace.GotConnInfo) { got.Conn.(*daemonConnection).wasSent.Store(&wasSent) },
 	})
 	request, err := http.NewRequestWithContext(ctx, c.method, to.url+path, bytes.NewReader(content))
 	if err != nil {
@@ -159,7 +157,7 @@ func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
 	}
 	response, err := to.transport.RoundTrip(request)
 	if err != nil {
-		return nil, &UnavailableError{err, isConnected.Load()}
+		return nil, &UnavailableError{err, wasSent.Load()}
 	}
 	if response.StatusCode >= 300 {
 		return nil, readRefusal(response)
@@ -201,28 +199,15 @@ func (r *requester) current() (*endpoint, error) {
 	if err != nil {
 		return nil, &UnavailableError{Err: err}
 	}
+	dial := daemonDialer(address, tokenFile, r.trust)
 	transport := &http.Transport{
 		MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:     30 * time.Second, // The daemon closes a connection after 60.
-		TLSClientConfig:     &tls.Config{RootCAs: r.trust},
+		DialContext:         dial,
+		DialTLSContext:      dial,
 	}
-	if socket := strings.TrimPrefix(address, "unix:"); socket != address {
+	if strings.HasPrefix(address, "unix:") {
 		address = "http://localhost"
-		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", socket)
-		}
-	} else if tokenFile != "" {
-		transport.DialContext = func(ctx context.Context, network, to string) (net.Conn, error) {
-			connection, err := new(net.Dialer).DialContext(ctx, network, to)
-			if err != nil {
-				return nil, err
-			}
-			if err := checkOwner(connection, tokenFile); err != nil {
-				connection.Close()
-				return nil, err
-			}
-			return connection, nil
-		}
 	}
 	r.endpoint = &endpoint{address, token, transport}
 	return r.endpoint, nil

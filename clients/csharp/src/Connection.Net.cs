@@ -35,10 +35,6 @@ namespace Grapevine {
         PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(Http.IdleMsMax),
         SslOptions = { CertificateChainPolicy = target.Trust?.Policy() },
         ConnectCallback = Connect,
-        PlaintextStreamFilter = (context, token) => {
-          WasSent = true;
-          return ValueTask.FromResult(context.PlaintextStream);
-        },
       });
     }
 
@@ -62,10 +58,11 @@ namespace Grapevine {
       request.Headers.Accept.Add(new("application/json"));
       if (Target.Token != null) request.Headers.Authorization = new("Bearer", Target.Token);
       // .NET silently repeats a request without content, so an empty body is content too.
-      request.Content = new ByteArrayContent(body);
+      request.Content = new TrackedContent(this, body);
       request.Content.Headers.ContentType = new(type);
       if (body.Length > UnannouncedBytesMax) request.Headers.ExpectContinue = true;
       answer?.Dispose();
+      WasSent = false;
       try { answer = await client.SendAsync(request, token); }
       catch (HttpRequestException error) when (error.InnerException != null) {
         throw error.InnerException; // Only its message names the cause.
@@ -79,7 +76,6 @@ namespace Grapevine {
 
     private async ValueTask<Stream> Connect(
       SocketsHttpConnectionContext context, CancellationToken token) {
-      WasSent = false;
       var path = Target.SocketPath;
       EndPoint place = path == null ? context.DnsEndPoint : new UnixDomainSocketEndPoint(path);
       socket = path == null ? new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
@@ -88,6 +84,24 @@ namespace Grapevine {
       await socket.ConnectAsync(place, token);
       if (path == null) PortOwner.Check(socket, Target.TokenFile);
       return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    // .NET reports a failed write like a lost answer, so the content flushes the request itself.
+    private sealed class TrackedContent(Connection owner, byte[] body) : HttpContent {
+      protected override async Task SerializeToStreamAsync(
+        Stream stream, TransportContext context) {
+        owner.WasSent = true;
+        try {
+          await stream.WriteAsync(body);
+          await stream.FlushAsync();
+        }
+        catch (IOException) when (!owner.isDisposed) { owner.WasSent = false; throw; }
+      }
+
+      protected override bool TryComputeLength(out long length) {
+        length = body.Length;
+        return true;
+      }
     }
   }
 }

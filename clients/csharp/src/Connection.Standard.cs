@@ -73,7 +73,11 @@ namespace Grapevine {
       Array.Resize(ref bytes, bytes.Length + body.Length);
       body.CopyTo(bytes, bytes.Length - body.Length);
       try { await stream.WriteAsync(bytes, 0, bytes.Length, token); }
-      catch (IOException) { } // The daemon refuses a large body early: read its answer.
+      catch (IOException) when (!token.IsCancellationRequested) {
+        WasSent = false;
+        // The daemon refuses a large body early, so there can be an answer to read.
+        if (socket.Available == 0) throw;
+      }
       var head = (await ReadUntil("\r\n\r\n")).ToLowerInvariant().Split('\n');
       var status = Convert.ToInt32(head[0].Trim().Split(' ')[1], 10);
       headers.Clear();

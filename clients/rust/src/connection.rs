@@ -178,14 +178,14 @@ impl Connection {
             && self.used_at.elapsed() < IDLE_TIME_MAX
     }
 
-    /// Sends a request, reads the head of the answer, and returns its status.
+    /// After a failure, the daemon has not received the whole request.
     pub fn send(
         &mut self,
         method: &str,
         path: &str,
         media_type: &str,
         body: &[u8],
-    ) -> Fallible<u16> {
+    ) -> io::Result<()> {
         let (host, prefix) = split_url(&self.endpoint.url);
         let login =
             self.endpoint.token.as_ref().map(|it| format!("Authorization: Bearer {}\r\n", it.text));
@@ -195,7 +195,11 @@ impl Connection {
              {login}Content-Type: {media_type}\r\nContent-Length: {length}\r\n\r\n"
         );
         (self.used_at, self.headers) = (Instant::now(), HashMap::new());
-        self.stream.get_mut().write_all(&[request.as_bytes(), body].concat())?;
+        self.stream.get_mut().write_all(&[request.as_bytes(), body].concat())
+    }
+
+    /// Reads the head of the answer, and returns its status.
+    pub fn receive(&mut self, method: &str) -> Fallible<u16> {
         let (head, mut headers) = (self.head()?, [httparse::EMPTY_HEADER; HEADERS_MAX]);
         let mut answer = httparse::Response::new(&mut headers);
         answer.parse(head.as_bytes())?;

@@ -15,6 +15,9 @@ use std::time::Duration;
 const IDLE_CONNECTIONS_MAX: usize = 8;
 const CONNECTING_MAX: usize = 64; // At the limit, a request waits as for a daemon that is away.
 
+/// A refusal that has made a write fail has arrived already, so a short time is enough.
+const EARLY_ANSWER_TIME: Duration = Duration::from_millis(100);
+
 /// The daemon does not know whether it has made the change.
 pub const UNKNOWN_OUTCOME: u16 = 504;
 
@@ -130,8 +133,15 @@ impl Http {
             return Err(unavailable("the time was over before the request was sent"));
         }
         connection.set_deadline(call.deadline);
-        let sent = connection.send(call.method, &path, call.media_type, &call.body);
-        let status = sent.map_err(|error| no_answer(call, &*error))?;
+        let status = match connection.send(call.method, &path, call.media_type, &call.body) {
+            Ok(()) => connection.receive(call.method).map_err(|error| no_answer(call, &*error))?,
+            Err(error) => {
+                // The daemon refuses a large body before it has read all of it.
+                connection.set_deadline(call.deadline.min(Deadline::after(EARLY_ANSWER_TIME)));
+                let not_sent = unavailable(format!("cannot write to the daemon: {error}"));
+                connection.receive(call.method).or(Err(not_sent))?
+            }
+        };
         if status < 300 {
             return Ok(connection);
         }

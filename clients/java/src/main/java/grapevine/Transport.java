@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -25,6 +26,8 @@ import javax.net.ssl.TrustManagerFactory;
  * 17 only the garbage collector can end its threads.
  */
 final class Transport {
+  // A refusal that has made a write fail has arrived already, so a short time is enough.
+  private static final Duration EARLY_ANSWER_TIME = Duration.ofMillis(100);
   private final Queue<Connection> idle = new ArrayBlockingQueue<>(8);
   private final String ca;
   private final Deadline deadline;
@@ -58,12 +61,7 @@ final class Transport {
     Connection connection = take(request, target);
     try {
       return deadline.within(
-          request.limit().left(),
-          connection,
-          () -> {
-            connection.write(head, request.body());
-            return receive(connection, request.method());
-          });
+          request.limit().left(), connection, () -> exchange(connection, head, request));
     } catch (IOException | RuntimeException failure) {
       connection.close();
       throw failure;
@@ -114,6 +112,24 @@ final class Transport {
     } catch (IOException failure) {
       throw new Unavailable("cannot reach the daemon at " + request.url(), failure, false);
     }
+  }
+
+  private Response exchange(Connection connection, byte[] head, Request request)
+      throws IOException {
+    try {
+      connection.write(head, request.body());
+    } catch (IOException failure) {
+      // An interruption also fails a write that was complete.
+      if (Thread.currentThread().isInterrupted()) throw failure;
+      try {
+        // The daemon refuses a large body before it has read all of it.
+        return deadline.within(
+            EARLY_ANSWER_TIME, connection, () -> receive(connection, request.method()));
+      } catch (IOException noAnswer) {
+        throw new Unavailable("cannot write to the daemon at " + request.url(), failure, false);
+      }
+    }
+    return receive(connection, request.method());
   }
 
   private Response receive(Connection connection, String method) throws IOException {
