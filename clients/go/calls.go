@@ -117,6 +117,7 @@ type attempts struct {
 	kind        Idempotency
 	tried       []*Instance
 	repetitions int
+	wasCut      bool // Failing checks end one attempt at most: the request may be their cause.
 }
 
 func (a *attempts) first(ctx context.Context, lookup *Lookup) (picked *Instance, err error) {

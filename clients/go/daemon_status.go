@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -35,7 +36,7 @@ func (l *list) endReadsIfFailing(ctx context.Context, at target) {
 		isFailing := each.State == "failing" || each.State == "flapping"
 		if isFailing && each.HostID == at.hostID && each.Instance == at.id {
 			l.eachRepeatableRead(at, func(w *watch) {
-				w.reason = errFailsChecks
+				w.reason, w.read.wasCut = errFailsChecks, true
 				w.cancel()
 			})
 		}
@@ -45,7 +46,8 @@ func (l *list) endReadsIfFailing(ctx context.Context, at target) {
 func (l *list) eachRepeatableRead(at target, action func(*watch)) {
 	l.read(func() {
 		for w := range l.watches {
-			if w.instance.target() == at && !l.has(at) && w.read != nil && w.read.canRepeatUnlisted() {
+			mayCut := w.read != nil && !w.read.wasCut
+			if mayCut && w.instance.target() == at && !l.has(at) && w.read.canRepeatUnlisted() {
 				action(w)
 			}
 		}
@@ -55,13 +57,15 @@ func (l *list) eachRepeatableRead(at target, action func(*watch)) {
 var statusFailure sync.Once
 
 // askStatus leaves the answer empty after a failure, and reports the first one of a process.
-func (s *session) askStatus(ctx context.Context, path string, answer any) {
+func (s *session) askStatus(ctx context.Context, path string, answer any) (isAway bool) {
 	limited, cancel := context.WithTimeout(ctx, statusTimeMax)
 	defer cancel()
 	err := s.http.do(limited, call{method: "GET", path: path, answer: answer})
 	if err != nil && ctx.Err() == nil {
 		statusFailure.Do(func() { s.http.log.add(fmt.Errorf("cannot read the status: %w", err)) })
 	}
+	status := refusal(err).Status
+	return err != nil && err != ErrClosed && (status == 0 || status == 503)
 }
 
 // knownNames decides whether a host whose default port is written out is a service. It opens no
@@ -120,7 +124,11 @@ func (k *knownNames) find(name string) bool {
 		return true
 	}
 	var status struct{ Services []struct{ Name string } }
-	k.lists.session.askStatus(context.Background(), "status", &status)
+	if isAway := k.lists.session.askStatus(context.Background(), "status", &status); isAway {
+		// A request to a host without an address would fail, so it waits for the daemon instead.
+		_, err := net.LookupHost(name)
+		return err != nil
+	}
 	for _, each := range status.Services {
 		if strings.EqualFold(each.Name, name) {
 			return true

@@ -19,10 +19,10 @@ const (
 
 // Transport lets an http.Client call services by name, as in http://web/orders. A host without a
 // dot, other than localhost, is a service if it has no port. With the default port written out,
-// it is a service only if the daemon or a saved list knows that name. Requests to a service
-// follow the rules of Lookup.Call, and use the settings of base except for its proxy. Other
-// requests go to base; nil stands for http.DefaultTransport. The result keeps connections and
-// lookups, so make it once.
+// it is a service if the daemon or a saved list knows that name, or if the daemon is away and the
+// name does not resolve. Requests to a service follow the rules of Lookup.Call, and use the
+// settings of base except for its proxy. Other requests go to base; nil stands for
+// http.DefaultTransport. The result keeps connections and lookups, so make it once.
 func (c *Client) Transport(base *http.Transport) http.RoundTripper {
 	t := &transport{lists: c.lists, others: base, settings: base, routes: map[string]*route{}}
 	t.known.lists = c.lists

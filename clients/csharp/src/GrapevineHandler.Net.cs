@@ -10,7 +10,8 @@ using System.Threading.Tasks;
 namespace Grapevine {
   /// <summary>Lets an HttpClient call services by name, as in http://web/orders. A host without a
   /// dot, other than localhost, is a service if it has no port. With the default port written out,
-  /// the daemon or a saved list must know that name. Other URLs pass unchanged.</summary>
+  /// the daemon or a saved list must know that name, unless the daemon is away and the name does
+  /// not resolve. Other URLs pass unchanged.</summary>
   public sealed class GrapevineHandler : HttpMessageHandler {
     private readonly LookupTable lookups;
     private readonly SocketsHttpHandler settings;
@@ -97,7 +98,8 @@ namespace Grapevine {
     private Task<HttpResponseMessage> CallService(
       ServiceList list, HttpRequestMessage request, bool isIdempotent, CancellationToken token) {
       var isFirst = true;
-      var isRead = request.Method.Method is "GET" or "HEAD";
+      // Failing checks end one attempt at most, because the request may be their cause.
+      var mayCut = request.Method.Method is "GET" or "HEAD";
       Call<HttpResponseMessage> call = null;
       call = new Call<HttpResponseMessage>(list, next => {
         // .NET silently repeats a request without content up to three times, even a POST. Empty
@@ -110,8 +112,8 @@ namespace Grapevine {
         return instances.Reserve(next.Instance).Attempt(list, next.Key,
           needsCopy ? Copy(request, content) : request,
           mayResend: mayRepeat && list.Balancer.Count == 1,
-          async () => isRead && await status.IsFailing(next.Instance).ConfigureAwait(false)
-            && call.CanRepeatUnlisted(), token);
+          async () => mayCut && await status.IsFailing(next.Instance).ConfigureAwait(false)
+            && call.CanRepeatUnlisted(), whenCut: () => mayCut = false, token);
       }, isIdempotent);
       return call.Run(Deadline.Never(token), token);
     }

@@ -50,7 +50,7 @@ namespace Grapevine {
     /// if its host is lost, or if isReplaceable says so. The key is that of the instance in the
     /// list.</summary>
     public async Task<HttpResponseMessage> Attempt(ServiceList list, string key,
-      HttpRequestMessage request, bool mayResend, Func<Task<bool>> isReplaceable,
+      HttpRequestMessage request, bool mayResend, Func<Task<bool>> isReplaceable, Action whenCut,
       CancellationToken token) {
       using var end = CancellationTokenSource.CreateLinkedTokenSource(token);
       var sending = Send(request, mayResend, end.Token);
@@ -61,8 +61,10 @@ namespace Grapevine {
           : probe.IsLost(PortFor(request.RequestUri.Port), list.Session.Report);
         var failing = lost == null ? null : isReplaceable();
         await Task.WhenAny(sending, failing ?? changed).ConfigureAwait(false);
-        if (failing is { IsCompleted: true, Result: true }) reason = "it fails its checks";
-        else if (lost != null) await Task.WhenAny(sending, lost).ConfigureAwait(false);
+        if (failing is { IsCompleted: true, Result: true }) {
+          reason = "it fails its checks";
+          whenCut();
+        } else if (lost != null) await Task.WhenAny(sending, lost).ConfigureAwait(false);
         if (lost is { IsCompleted: true, Result: true }) reason = "its host is lost";
       }
       if (reason != null) end.Cancel();

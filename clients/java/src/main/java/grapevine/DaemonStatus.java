@@ -1,8 +1,13 @@
 package grapevine;
 
+import grapevine.GrapevineException.Refused;
+import grapevine.GrapevineException.Unavailable;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -10,7 +15,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Asks the daemon's status for what a list does not say. The routes of services would count the
- * adapter as a reader, for which drains wait. A failure means "no", and the first one is logged.
+ * adapter as a reader, for which drains wait. The first failure is logged.
  */
 final class DaemonStatus {
   private static final Duration ANSWER_TIME_MAX = Duration.ofSeconds(1);
@@ -31,7 +36,7 @@ final class DaemonStatus {
   /** It opens no lookup: the daemon would report an ordinary host as a missing service. */
   CompletableFuture<Boolean> knows(String name) {
     if (lookups.hasInstances(name)) return CompletableFuture.completedFuture(true);
-    return shared(name, KNOWN_TIME, () -> lookups.hasSaved(name) || isInStatus(name));
+    return shared(name, KNOWN_TIME, () -> lookups.hasSaved(name) || isService(name));
   }
 
   /** False for an instance that drains. */
@@ -39,12 +44,24 @@ final class DaemonStatus {
     return shared(instance.key(), FAILING_TIME, () -> hasFailingState(instance));
   }
 
-  private boolean isInStatus(String name) {
-    return ask("status").each("services").anyMatch(it -> it.text("name").equalsIgnoreCase(name));
+  /** A request to a host without an address would fail, so it waits for an absent daemon. */
+  private boolean isService(String name) {
+    return ask("status")
+        .map(all -> all.each("services").anyMatch(it -> it.text("name").equalsIgnoreCase(name)))
+        .orElseGet(() -> !resolves(name));
+  }
+
+  private static boolean resolves(String name) {
+    try {
+      return InetAddress.getAllByName(name).length > 0;
+    } catch (UnknownHostException unknown) {
+      return false;
+    }
   }
 
   private boolean hasFailingState(Instance instance) {
     return ask("status/services/" + Http.escape(instance.name()))
+        .orElse(new Json(null))
         .each("instances")
         .filter(each -> instance.key().equals(each.text("host_id") + "/" + each.text("instance")))
         .anyMatch(each -> FAILING.contains(each.text("state")));
@@ -64,13 +81,16 @@ final class DaemonStatus {
     return verdict.thenApply(Verdict::value);
   }
 
-  private Json ask(String path) {
+  /** Empty if the daemon is away. After another failure, the status has no fields. */
+  private Optional<Json> ask(String path) {
     try {
       var limit = TimeLimit.after(ANSWER_TIME_MAX);
-      return lookups.session.http.request("GET", path, null, limit, Duration.ZERO);
+      return Optional.of(lookups.session.http.request("GET", path, null, limit, Duration.ZERO));
     } catch (RuntimeException failure) {
       if (!hasWarned.getAndSet(true)) BackgroundLog.warn("cannot read the status: " + failure);
-      return new Json(null);
+      boolean isAway =
+          failure instanceof Refused no ? no.status == 503 : failure instanceof Unavailable;
+      return isAway ? Optional.empty() : Optional.of(new Json(null));
     }
   }
 }

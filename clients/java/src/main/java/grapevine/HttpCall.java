@@ -40,6 +40,8 @@ final class HttpCall<T> {
   private volatile HttpAttempt<T> running;
   private final Runnable listener = this::probeIfUnlisted;
   private boolean isCommitted; // No further attempt may follow the one that is running.
+  // Failing checks end one attempt at most, because the request may be their cause.
+  private volatile boolean wasCut;
 
   /**
    * It closes the lookup at its end. The timeout bounds the wait for a list if the request has
@@ -151,7 +153,7 @@ final class HttpCall<T> {
     if (attempt == null || list.balancer.isListed(attempt.instance)) return;
     if (attempt.isProbed.getAndSet(true)) return;
     probes.isLost(attempt.instance).thenAcceptAsync(isLost -> probed(attempt, isLost));
-    if (!hop.isRead() || attempt.hasHead) return;
+    if (!hop.isRead() || attempt.hasHead || wasCut) return;
     status
         .isFailing(attempt.instance)
         .thenAcceptAsync(
@@ -161,9 +163,10 @@ final class HttpCall<T> {
   }
 
   private synchronized boolean replaceUnanswered(HttpAttempt<T> attempt) {
-    if (running != attempt || attempt.hasHead) return false;
+    if (running != attempt || attempt.hasHead || wasCut) return false;
     attempts.afterNoAnswer(attempt.instance).ifPresent(this::startLater);
-    return running != attempt;
+    wasCut = running != attempt;
+    return wasCut;
   }
 
   private void probed(HttpAttempt<T> attempt, boolean isLost) {

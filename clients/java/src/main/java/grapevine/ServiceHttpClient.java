@@ -30,7 +30,8 @@ import javax.net.ssl.SSLParameters;
  * Sends a request for {@code http://web/orders} to an instance of the service web, and to another
  * one if that fails and a repetition is safe. A host with a dot, one with another port than the
  * default of its scheme, and localhost are no services. With the default port written out, the
- * daemon or a saved list must know the name. Threads can share it.
+ * daemon or a saved list must know the name, unless the daemon is away and the name does not
+ * resolve. Threads can share it.
  */
 @SuppressWarnings("exports") // Applications that do not use this class need no java.net.http.
 public final class ServiceHttpClient extends HttpClient implements AutoCloseable {
