@@ -37,6 +37,7 @@ type list struct {
 	hasTriedSaved bool
 	isHeld        bool // The saved list waits for the daemon.
 	isHoldOver    bool
+	isFullWait    bool // The latest caller has time for the whole wait.
 
 	failedAt map[target]time.Time // Only of listed instances.
 	watches  map[*watch]struct{}  // One for each unanswered request of a transport.
@@ -97,7 +98,32 @@ func (l *list) awaitFirst(ctx context.Context) {
 // limitHold leaves the caller half of its time for the saved list. The context has a deadline.
 func (l *list) limitHold(ctx context.Context) *time.Timer {
 	deadline, _ := ctx.Deadline()
-	return time.AfterFunc(time.Until(deadline)/2, l.endHold)
+	half := time.Until(deadline) / 2
+	l.read(func() {
+		l.isFullWait = half >= restartWaitMax
+		l.markFullWait()
+	})
+	return time.AfterFunc(half, l.endHold)
+}
+
+// markFullWait needs the mutex. The hold can begin before or after the caller's time is known.
+func (l *list) markFullWait() {
+	if l.isHeld && l.isFullWait && l.version == 0 {
+		l.saved.markWait()
+	}
+}
+
+// holdTime needs the mutex, and returns the rest of the wait for the daemon.
+func (l *list) holdTime() time.Duration {
+	begunAt := l.createdAt
+	if marked := l.saved.waitBegunAt(); !marked.IsZero() && marked.Before(begunAt) {
+		begunAt = marked
+	}
+	restartWaitBegunAt.CompareAndSwap(nil, &begunAt)
+	if shared := *restartWaitBegunAt.Load(); shared.Before(begunAt) {
+		return restartWaitMax - time.Since(shared)
+	}
+	return restartWaitMax - time.Since(begunAt)
 }
 
 func (l *list) endHold() {
@@ -136,10 +162,9 @@ func (l *list) takeSaved() {
 			return
 		}
 		if !l.isHoldOver && l.saved.isUnfollowed() {
-			begunAt := l.createdAt
-			restartWaitBegunAt.CompareAndSwap(nil, &begunAt)
-			if left := restartWaitMax - time.Since(*restartWaitBegunAt.Load()); left > 0 {
+			if left := l.holdTime(); left > 0 {
 				l.isHeld = true
+				l.markFullWait()
 				time.AfterFunc(left, l.endHold)
 				return
 			}

@@ -100,14 +100,17 @@ func (f savedFolder) write(name string, content []byte) error {
 	return sweepErr
 }
 
-// hasRecent reports whether the file is there, and younger than ageMax.
-func (f savedFolder) hasRecent(name string, ageMax time.Duration) (bool, error) {
+// writtenAt returns the zero time for a missing file.
+func (f savedFolder) writtenAt(name string) (time.Time, error) {
 	path, err := f.pathOf(name)
 	if err != nil {
-		return false, allowMissingFile(err)
+		return time.Time{}, allowMissingFile(err)
 	}
 	info, err := os.Stat(path)
-	return err == nil && time.Since(info.ModTime()) < ageMax, allowMissingFile(err)
+	if err != nil {
+		return time.Time{}, allowMissingFile(err)
+	}
+	return info.ModTime(), nil
 }
 
 func (f savedFolder) writeEmpty(name string) error {

@@ -14,6 +14,7 @@ const (
 	savedRenewalInterval = time.Minute
 	markAgeMax           = 5 * time.Second
 	markSuffix           = ".followed"
+	waitSuffix           = ".waited"
 )
 
 // savedLists is what the saved lists of one client share.
@@ -65,6 +66,7 @@ func (s *savedList) save(instances []Instance, asSent map[string]json.RawMessage
 	if !s.locate() {
 		return
 	}
+	s.report(s.folder.remove(s.name + waitSuffix))
 	content := []byte(`{"instances":[`)
 	for at := range instances {
 		content = append(append(content, asSent[instances[at].key()]...), ',')
@@ -103,9 +105,23 @@ func (s *savedList) isUnfollowed() bool {
 }
 
 func (s *savedList) hasRecent(name string, ageMax time.Duration) bool {
-	isThere, err := s.folder.hasRecent(name, ageMax)
+	return time.Since(s.writtenAt(name)) < ageMax
+}
+
+func (s *savedList) writtenAt(name string) time.Time {
+	at, err := s.folder.writtenAt(name)
 	s.report(err)
-	return isThere
+	return at
+}
+
+// waitBegunAt is when a process began the full wait for the daemon, or the zero time.
+func (s *savedList) waitBegunAt() time.Time { return s.writtenAt(s.name + waitSuffix) }
+
+// markWait lets later processes wait only for the rest.
+func (s *savedList) markWait() {
+	if s.waitBegunAt().IsZero() {
+		s.report(s.folder.writeEmpty(s.name + waitSuffix))
+	}
 }
 
 // delete prefers the known name, because the token may have been replaced since the last write.
@@ -113,6 +129,7 @@ func (s *savedList) delete() {
 	if s.content = nil; s.name != "" || s.locate() {
 		s.report(s.folder.remove(s.name))
 		s.report(s.folder.remove(s.name + markSuffix))
+		s.report(s.folder.remove(s.name + waitSuffix))
 	}
 }
 

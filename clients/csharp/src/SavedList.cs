@@ -8,6 +8,7 @@ namespace Grapevine {
   /// throws. Threads can share it.</summary>
   internal sealed class SavedList {
     private const int TouchMs = 60000;
+    private const string WaitSuffix = ".waited";
     private readonly object guard = new object();
     private readonly ListFolder folder;
     private readonly string key;
@@ -23,6 +24,7 @@ namespace Grapevine {
         Volatile.Write(ref touchAtMs, Deadline.NowMs + TouchMs);
         if (latest.Length == 0) folder.With(key, File.Delete);
         else folder.With(key, Write);
+        folder.With(key, file => File.Delete(file + WaitSuffix));
       }
     }
 
@@ -34,6 +36,20 @@ namespace Grapevine {
 
     /// <summary>Whether there is a list that may have missed changes.</summary>
     public bool IsUnfollowed() => folder.Has(key) && !folder.IsFollowed(key);
+
+    /// <summary>Lets later processes wait only for the rest. A mark keeps its time.</summary>
+    public void MarkWait() => folder.With(key, file => File.Open(
+      file + WaitSuffix, FileMode.OpenOrCreate, FileAccess.Write, FileShare.Write).Dispose());
+
+    /// <summary>The time since a process began the full wait for the daemon, or 0.</summary>
+    public long WaitedMs() {
+      var age = TimeSpan.Zero;
+      folder.With(key, file => {
+        var mark = new FileInfo(file + WaitSuffix);
+        if (mark.Exists) age = DateTime.UtcNow - mark.LastWriteTimeUtc;
+      });
+      return (long)age.TotalMilliseconds;
+    }
 
     /// <summary>Empty if there is no usable file.</summary>
     public Instance[] Load() {

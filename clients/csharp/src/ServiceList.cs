@@ -117,14 +117,16 @@ namespace Grapevine {
         var holdMs = saved.IsUnfollowed() ? HoldMs() : 0;
         if (holdMs <= 0) { LoadSaved(); return; }
         isHeld = true;
+        if (Session.Http.TimeoutMs / 2 >= RestartMs) saved.MarkWait();
         Task.Delay(holdMs).ContinueWith(_ => EndHold(), TaskScheduler.Default);
       }
     }
 
     // The caller keeps half of its time for the saved list.
     private int HoldMs() {
-      Interlocked.CompareExchange(ref restartEndMs, createdAtMs + RestartMs, 0);
-      var ownEndMs = createdAtMs + Session.Http.TimeoutMs / 2;
+      var fullEndMs = Math.Min(createdAtMs, (long)Deadline.NowMs - saved.WaitedMs()) + RestartMs;
+      Interlocked.CompareExchange(ref restartEndMs, fullEndMs, 0);
+      var ownEndMs = Math.Min(fullEndMs, createdAtMs + Session.Http.TimeoutMs / 2);
       var endMs = Math.Min(Interlocked.Read(ref restartEndMs), ownEndMs);
       return (int)Math.Max(0, endMs - Deadline.NowMs);
     }

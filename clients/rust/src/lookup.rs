@@ -36,7 +36,8 @@ pub struct Instances {
     saved: SavedList,
     load_at: Option<Deadline>, // `None` once it has had a list, or has looked for the saved one.
     hold_limit: Deadline,
-    is_held: bool, // Nobody has followed the saved list, so `load_at` was postponed.
+    is_full_wait: bool, // The caller has time for the whole wait.
+    is_held: bool,      // Nobody has followed the saved list, so `load_at` was postponed.
     is_from_daemon: bool,
 }
 
@@ -75,7 +76,13 @@ impl Kind for Instances {
 }
 
 impl Instances {
-    fn new(wanted: Value, saved: SavedList, load_at: Deadline, hold_limit: Deadline) -> Self {
+    fn new(
+        wanted: Value,
+        saved: SavedList,
+        load_at: Deadline,
+        hold_limit: Deadline,
+        is_full_wait: bool,
+    ) -> Self {
         let (available, balancer, load_at) = (BTreeMap::new(), Balancer::default(), Some(load_at));
         Self {
             wanted,
@@ -86,6 +93,7 @@ impl Instances {
             saved,
             load_at,
             hold_limit,
+            is_full_wait,
             is_held: false,
             is_from_daemon: false,
         }
@@ -117,8 +125,13 @@ impl Part<Instances> {
     /// Takes the saved list, if the daemon has had its chance.
     fn load_if_due(&mut self) {
         if self.is_load_due() && !self.kind.is_held && self.kind.saved.is_unfollowed() {
-            let shared = *lock(&RESTART_DEADLINE).get_or_insert(self.kind.hold_limit);
-            self.kind.load_at = Some(shared.min(self.kind.hold_limit));
+            let rest = RESTART_WAIT.saturating_sub(self.kind.saved.waited());
+            let own = self.kind.hold_limit.min(Deadline::after(rest));
+            let end = own.min(*lock(&RESTART_DEADLINE).get_or_insert(own));
+            if self.kind.is_full_wait && !end.is_over() {
+                self.kind.saved.mark_wait();
+            }
+            self.kind.load_at = Some(end);
             self.kind.is_held = true;
         }
         if self.is_load_due() && self.error.is_none() {
@@ -138,7 +151,8 @@ impl Client {
         let (mut found, mut ticket) = (session.link.lock().share(&key), None);
         let load_at = Deadline::after(LIST_WAIT);
         // The caller keeps half of its time for the saved list.
-        let hold_limit = Deadline::after(RESTART_WAIT.min(deadline.left() / 2));
+        let hold_time = RESTART_WAIT.min(deadline.left() / 2);
+        let (hold_limit, is_full_wait) = (Deadline::after(hold_time), hold_time == RESTART_WAIT);
         if found.is_none() {
             let mut saved = SavedList::new(&session.http.options, &wanted);
             if let Err(error) = session.start(deadline.min(load_at)) {
@@ -149,8 +163,8 @@ impl Client {
             }
             found = session.link.update(|link| {
                 link.share(&key).or_else(|| {
-                    let part =
-                        new_part("lookups", Instances::new(wanted, saved, load_at, hold_limit));
+                    let kind = Instances::new(wanted, saved, load_at, hold_limit, is_full_wait);
+                    let part = new_part("lookups", kind);
                     let shared = SharedLookup { key, part: part.clone(), users: 1, used_at: 0 };
                     let (number, put) = link.insert(part.clone(), Some(shared)).ok()?;
                     ticket = Some(put);

@@ -22,6 +22,7 @@ const AGE_MAX: Duration = Duration::from_secs(3600);
 const TOUCH_INTERVAL: Duration = Duration::from_secs(60);
 const MARK_AGE_MAX: Duration = Duration::from_secs(5);
 const MARK_EXTENSION: &str = "json.followed";
+const WAIT_EXTENSION: &str = "json.waited";
 const HASH_DIGITS: usize = 32;
 
 pub struct SavedList {
@@ -46,6 +47,7 @@ impl SavedList {
         self.apply(item);
         self.touch_at = Instant::now() + TOUCH_INTERVAL;
         self.in_folder(if self.instances.is_empty() { Self::delete } else { Self::write });
+        self.with_wait_mark(fs::remove_file);
     }
 
     pub fn erase(&mut self) {
@@ -89,6 +91,24 @@ impl SavedList {
         found == Some(true)
     }
 
+    /// Lets later processes wait only for the rest. An existing mark keeps its time.
+    pub fn mark_wait(&self) {
+        self.with_wait_mark(|path| File::options().append(true).create(true).open(path));
+    }
+
+    /// The time since a process began the full wait for the daemon, or zero.
+    pub fn waited(&self) -> Duration {
+        let begun_at = self.with_wait_mark(|path| fs::metadata(path)?.modified());
+        begun_at.and_then(|time| time.elapsed().ok()).unwrap_or_default()
+    }
+
+    fn with_wait_mark<T>(&self, work: fn(PathBuf) -> io::Result<T>) -> Option<T> {
+        self.in_folder(|it, folder| match has_folder(folder)? {
+            true => Ok(if_present(work(it.path(folder)?.with_extension(WAIT_EXTENSION)))?),
+            false => Ok(None),
+        })?
+    }
+
     fn apply(&mut self, item: &Value) {
         let all = |key: &str| item[key].as_array().into_iter().flatten();
         if item["is_whole"] == true {
@@ -103,7 +123,7 @@ impl SavedList {
         }
     }
 
-    fn in_folder<T>(&self, work: fn(&Self, &Path) -> Fallible<T>) -> Option<T> {
+    fn in_folder<T>(&self, work: impl Fn(&Self, &Path) -> Fallible<T>) -> Option<T> {
         let folder = self.folder.as_ref()?;
         logged(work(self, folder).map_err(|error| format!("{}: {error}", folder.display()).into()))
     }

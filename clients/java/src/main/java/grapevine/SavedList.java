@@ -1,11 +1,13 @@
 package grapevine;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Keeps one list where a new client finds it while the daemon is away. No method throws. */
 final class SavedList {
@@ -25,6 +27,7 @@ final class SavedList {
     instances = latest;
     touchAtNanos = System.nanoTime() + TOUCH_NANOS;
     folder.with(key, latest.isEmpty() ? Files::deleteIfExists : this::write);
+    folder.with(key, file -> Files.deleteIfExists(waitMark(file).toPath()));
   }
 
   /** Empty if there is no usable file. */
@@ -40,6 +43,18 @@ final class SavedList {
   /** Whether there is a list that may have missed changes. */
   boolean isUnfollowed() {
     return folder.has(key) && !folder.isFollowed(key);
+  }
+
+  /** Lets later processes wait only for the rest. An existing mark keeps its time. */
+  void markWait() {
+    folder.with(key, file -> waitMark(file).createNewFile());
+  }
+
+  /** The time since a process began the full wait for the daemon, or zero. */
+  Duration waited() {
+    var begunMs = new AtomicLong();
+    folder.with(key, file -> begunMs.set(waitMark(file).lastModified()));
+    return Duration.ofMillis(begunMs.get() == 0 ? 0 : System.currentTimeMillis() - begunMs.get());
   }
 
   /** Keeps the file of a list that is in use from expiring. */
@@ -71,6 +86,10 @@ final class SavedList {
     }
     instances = found;
     touchAtNanos = System.nanoTime();
+  }
+
+  private static File waitMark(Path list) {
+    return new File(list + ".waited");
   }
 
   private static boolean isInstance(Json saved) {

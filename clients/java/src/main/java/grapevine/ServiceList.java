@@ -23,6 +23,7 @@ final class ServiceList extends Part {
   final Key key;
   volatile boolean isHeld; // Nobody has followed the saved list, so it waits for the daemon.
   private TimeLimit holdLimit = TimeLimit.after(RESTART_TIME);
+  private boolean isFullWait; // The latest caller has time for the whole wait.
   final Balancer balancer = new Balancer();
   // One for each running call. They run after each change and at the end, and must not block.
   final Set<Runnable> listeners = ConcurrentHashMap.newKeySet();
@@ -99,7 +100,9 @@ final class ServiceList extends Part {
   /** Leaves the caller half of its time for the saved list. */
   void limitHold(TimeLimit limit) {
     synchronized (lock) {
-      holdLimit = holdLimit.atMost(limit.left().dividedBy(2));
+      Duration half = limit.left().dividedBy(2);
+      isFullWait = half.compareTo(RESTART_TIME) >= 0;
+      holdLimit = holdLimit.atMost(half);
       if (isHeld && version == 0 && error == null) hold();
     }
   }
@@ -147,6 +150,7 @@ final class ServiceList extends Part {
     synchronized (lock) {
       if (version > 0 || error != null || hasReadSaved) return;
       if (saved.isUnfollowed()) {
+        holdLimit = holdLimit.atMost(RESTART_TIME.minus(saved.waited()));
         RESTART_LIMIT.compareAndSet(null, holdLimit);
         holdLimit = holdLimit.atMost(RESTART_LIMIT.get().left());
         if (!holdLimit.isOver()) {
@@ -165,6 +169,7 @@ final class ServiceList extends Part {
 
   private void hold() {
     isHeld = true;
+    if (isFullWait) saved.markWait();
     if (savedTimer != null) savedTimer.cancel(false);
     savedTimer = session.http.deadline.after(holdLimit.left(), this::takeSaved);
   }
