@@ -114,7 +114,8 @@ func (c *Client) Get(ctx context.Context, key string) (*Entry, error) {
 	return c.whole(ctx, entry, begunAt)
 }
 
-// Put sets a value, which expires after ttl unless that is 0.
+// Put sets a value, which expires after ttl unless that is 0. It waits up to a second until the
+// followed keys of this client have the write.
 func (c *Client) Put(
 	ctx context.Context, key string, value []byte, ttl time.Duration,
 ) (Entry, error) {
@@ -122,7 +123,12 @@ func (c *Client) Put(
 	if ttl != 0 {
 		body["ttl_ms"] = ttl.Milliseconds()
 	}
-	return c.change(ctx, key, body)
+	deadline := time.Now().Add(c.http.Timeout)
+	entry, err := c.change(ctx, key, body)
+	if err == nil {
+		c.awaitCopies(ctx, entry, deadline)
+	}
+	return entry, err
 }
 
 // Add changes a counter.

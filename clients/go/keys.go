@@ -81,9 +81,11 @@ func (k *FollowedKeys) Entries() (all []Entry) {
 
 // IsStale reports that the daemon does not keep the copy current.
 func (k *FollowedKeys) IsStale() (isStale bool) {
-	k.read(func() { isStale = k.err != nil || !k.source.isFresh() })
+	k.read(func() { isStale = k.isStale() })
 	return isStale
 }
+
+func (k *FollowedKeys) isStale() bool { return k.err != nil || !k.source.isFresh() }
 
 // Changes waits for keys that differ from its last call. At first all do.
 func (k *FollowedKeys) Changes(ctx context.Context) (found []KeyChange, err error) {

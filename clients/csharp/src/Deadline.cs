@@ -20,11 +20,12 @@ namespace Grapevine {
       new Deadline { endMs = double.MaxValue, Token = token };
     public static Deadline After(TimeSpan time, CancellationToken token) =>
       time == Timeout.InfiniteTimeSpan ? Never(token) : new Deadline(time.TotalMilliseconds, token);
+    public Deadline AtMost(long ms) => new Deadline(Math.Min(ms, endMs - NowMs), Token);
     public Deadline Plus(long ms) => new Deadline { endMs = endMs + ms, Token = Token };
 
     /// <summary>Waits that long, or until the deadline.</summary>
     public async Task Pause(long ms) {
-      var pause = new Deadline(Math.Min(ms, endMs - NowMs), Token);
+      var pause = AtMost(ms);
       while (!pause.IsOver) await Task.Delay(pause.LeftMs, Token).ConfigureAwait(false);
     }
 

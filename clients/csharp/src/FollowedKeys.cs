@@ -8,6 +8,7 @@ using EntriesByKey = System.Collections.Generic.Dictionary<string, Grapevine.Jso
 namespace Grapevine {
   /// <summary>A copy of the keys below a prefix. Reads use whole keys, and do not wait.</summary>
   public sealed class FollowedKeys : Part {
+    private const int OwnWriteMs = 1000, OwnWriteIntervalMs = 20;
     private volatile EntriesByKey current; // Null at first. Replaced, never changed.
     private EntriesByKey reported = new EntriesByKey();
     private volatile Heartbeat source; // Of the stream that keeps it current.
@@ -60,6 +61,25 @@ namespace Grapevine {
       throw new RefusedException(404, Json.Parse(Json.Write(why)), null);
     }
 
+    /// <summary>Waits until the current copies have this write or a newer one.</summary>
+    internal static async Task AwaitWrite(
+      Session session, string key, string version, Deadline ofCaller) {
+      var deadline = ofCaller.AtMost(OwnWriteMs);
+      try {
+        foreach (var copy in session.Copies) {
+          if (!key.StartsWith((string)copy.Wanted["prefix"] ?? "", StringComparison.Ordinal))
+            continue;
+          // Versions have no order, and the copy can skip one that was replaced.
+          while (!await copy.AwaitVersion(key, version, deadline).ConfigureAwait(false))
+            version = await LatestVersion(session.Http, key, deadline).ConfigureAwait(false);
+        }
+      }
+      catch (Exception error) when (error is GrapevineException
+        || error is OperationCanceledException || error is ObjectDisposedException) {
+        // The write has succeeded, so these end only the wait.
+      }
+    }
+
     internal override void Deliver(Json item) {
       if (item["type"].Text == "stale") {
         var sent = item["problem"];
@@ -73,6 +93,17 @@ namespace Grapevine {
       foreach (var key in item["removed"].Items) found.Remove(key.Text);
       foreach (var entry in item["changed"].Items) found[entry["key"].Text] = entry;
       Watch.Update(() => { current = found; source = Session.Heartbeat; });
+    }
+
+    // A missing key has the version null.
+    private Task<bool> AwaitVersion(string key, string version, Deadline deadline) => Watch.Until(
+      () => IsStale || Get(key)?.Version == version, deadline.AtMost(OwnWriteIntervalMs));
+
+    private static async Task<string> LatestVersion(Http http, string key, Deadline deadline) {
+      var path = "state/" + Uri.EscapeDataString(key);
+      var sent = Task.Run(() => http.Once("GET", path, null, deadline));
+      try { return (await sent.ConfigureAwait(false))["version"].Text; }
+      catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
     }
 
     private static Json Find(EntriesByKey entries, string key) =>

@@ -115,9 +115,15 @@ namespace Grapevine {
     public Task<FollowedKeys> FollowAsync(string prefix, CancellationToken token = default) =>
       Task.Run(() => new FollowedKeys(prefix).Open(session, Within(token)), token);
 
-    public Task<Entry> PutAsync(string key, byte[] value, TimeSpan? ttl = null,
-      CancellationToken token = default) =>
-      OnKey("PUT", "state/", key, new { value_base64 = value, ttl_ms = Support.Ms(ttl) }, token);
+    /// <summary>Waits up to a second until this client's followed keys have the write.</summary>
+    public async Task<Entry> PutAsync(string key, byte[] value, TimeSpan? ttl = null,
+      CancellationToken token = default) {
+      var deadline = Within(token);
+      var body = new { value_base64 = value, ttl_ms = Support.Ms(ttl) };
+      var written = await OnKey("PUT", "state/", key, body, token).ConfigureAwait(false);
+      await FollowedKeys.AwaitWrite(session, key, written?.Version, deadline).ConfigureAwait(false);
+      return written;
+    }
 
     public Task<Entry> AddAsync(string key, long amount, CancellationToken token = default) =>
       OnKey("PUT", "state/", key,

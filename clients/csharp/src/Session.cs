@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Threading;
@@ -30,6 +31,7 @@ namespace Grapevine {
     public string Id { get; private set; } // Null while there is no stream.
     public Heartbeat Heartbeat { get; private set; } // Of the latest stream.
     public bool HasWaitingParts => hasPartsWithoutStream || lateParts > 0;
+    public IEnumerable<FollowedKeys> Copies => parts.Values.OfType<FollowedKeys>();
 
     public async Task Ready(Deadline deadline) {
       Start();

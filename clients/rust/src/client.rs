@@ -114,13 +114,17 @@ impl Client {
         self.if_present("GET", "state", key)?.map_or(Ok(None), |first| self.whole(first, deadline))
     }
 
-    /// Sets a value, which expires after `ttl`.
+    /// Sets a value, which expires after `ttl`. It waits up to a second until the followed keys of
+    /// this client have the write.
     pub fn put(&self, key: &str, value: impl AsRef<[u8]>, ttl: Option<Duration>) -> Result<Entry> {
         let mut body = json!({ "value_base64": base64(value) });
         if let Some(ttl) = ttl {
             body["ttl_ms"] = json!(ceil_ms(ttl));
         }
-        self.change(key, body)
+        let deadline = self.deadline();
+        let written = self.change(key, body)?;
+        self.await_copies(&written, deadline);
+        Ok(written)
     }
 
     /// Changes a counter.

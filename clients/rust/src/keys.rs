@@ -1,5 +1,6 @@
 use crate::error::{unavailable, Error, Refusal, Result};
-use crate::part::{Handle, Kind};
+use crate::http::{call, escape};
+use crate::part::{Handle, Kind, Part};
 use crate::{deadline::Deadline, Client, Entry};
 use serde::Deserialize;
 use serde_json::{json, Value};
@@ -7,13 +8,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+const OWN_WRITE_WAIT: Duration = Duration::from_secs(1);
+const OWN_WRITE_INTERVAL: Duration = Duration::from_millis(20);
+
 /// A copy of the keys below a prefix. Reads use whole keys, and do not wait.
 #[derive(Debug)]
 #[must_use = "dropping it ends the following"]
 pub struct FollowedKeys(Handle<Entries>);
 
 #[derive(Default)]
-struct Entries {
+pub struct Entries {
     prefix: String,
     current: BTreeMap<String, Arc<Entry>>,
     reported: BTreeMap<String, Arc<Entry>>,
@@ -22,6 +26,13 @@ struct Entries {
 }
 
 impl Entries {
+    /// Whether the copy follows the key, and has another version. A missing key has `None`.
+    fn lacks(&self, key: &str, version: Option<&str>) -> bool {
+        self.problem.is_none()
+            && key.starts_with(&self.prefix)
+            && self.current.get(key).map(|it| it.version.as_str()) != version
+    }
+
     fn is_answered(&self) -> bool {
         self.is_known || matches!(&self.problem, Some(it) if it.status != 503)
     }
@@ -67,6 +78,30 @@ impl Client {
             other => other,
         })
     }
+
+    /// Waits until the current copies of the key have this write or a newer one.
+    pub(crate) fn await_copies(&self, Entry { key, version, .. }: &Entry, of_caller: Deadline) {
+        let (session, deadline) = (self.session(), of_caller.min(Deadline::after(OWN_WRITE_WAIT)));
+        let (path, mut version) = (format!("state/{}", escape(key)), Some(version.clone()));
+        let parts: Vec<_> =
+            session.link.lock().slots.values().filter_map(|it| it.copy.clone()).collect();
+        for part in parts {
+            while session.link.lock().is_fresh(Instant::now()) {
+                let is_done = |it: &Part<Entries>| {
+                    !it.has_list || it.error.is_some() || !it.kind.lacks(key, version.as_deref())
+                };
+                if is_done(&part.wait(deadline.left().min(OWN_WRITE_INTERVAL), is_done)) {
+                    break;
+                }
+                // Versions have no order, and the copy can skip one that was replaced.
+                version = match session.http.once(&call("GET", &path, Value::Null, deadline)) {
+                    Ok(latest) => latest["version"].as_str().map(String::from),
+                    Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => None,
+                    Err(_) => return, // The write has succeeded, so this ends only the wait.
+                };
+            }
+        }
+    }
 }
 
 impl FollowedKeys {
@@ -110,6 +145,9 @@ impl FollowedKeys {
     fn open(client: &Client, prefix: &str, deadline: Deadline) -> Result<Self> {
         let entries = Entries { prefix: prefix.into(), ..Entries::default() };
         let mut handle = Handle::add(client, "keys", entries)?;
+        if let Some(slot) = client.session().link.lock().slots.get_mut(&handle.name) {
+            slot.copy = Some(handle.part.clone());
+        }
         let part = handle.wait(deadline.left(), |it| it.kind.is_answered())?;
         let (is_known, problem) = (part.kind.is_known, part.kind.problem.clone());
         drop(part);

@@ -1,6 +1,7 @@
 //! The state of a session: its parts, and the requests that are due for them. It does no I/O.
 
 use crate::deadline::Deadline;
+use crate::keys::Entries;
 use crate::lookup::Instances;
 use crate::part::{Kind, SharedPart};
 use crate::{Error, Result};
@@ -43,6 +44,8 @@ pub struct Slot {
     /// `None` if only its deletion is left. The handle outlives it, so no `drop` of the
     /// application runs with the lock.
     pub part: Option<SharedPart<dyn Kind>>,
+    /// The part again, if it follows keys.
+    pub copy: Option<SharedPart<Entries>>,
     pub watchers: usize, // Callers that would get a refusal.
     ticket: Option<u64>, // Its place in the queue, until its request begins.
     was_put: bool,       // In the present stream.

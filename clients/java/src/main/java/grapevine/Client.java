@@ -168,10 +168,17 @@ public final class Client implements AutoCloseable {
     return put(key, text.getBytes(UTF_8), Duration.ZERO);
   }
 
-  /** The value expires after {@code ttl}, unless that is zero. */
+  /**
+   * The value expires after {@code ttl}, unless that is zero. Waits up to a second until the
+   * followed keys of this client have the write.
+   */
   public Entry put(String key, byte[] value, Duration ttl) {
-    if (ttl.isZero()) return change(key, Map.of("value_base64", value));
-    return change(key, Map.of("value_base64", value, "ttl_ms", ttl.toMillis()));
+    var limit = limit();
+    var body = new HashMap<String, Object>(Map.of("value_base64", value));
+    if (!ttl.isZero()) body.put("ttl_ms", ttl.toMillis());
+    Entry written = change(key, body);
+    FollowedKeys.awaitWrite(session, written, limit);
+    return written;
   }
 
   /** Changes a counter. */

@@ -13,6 +13,9 @@ import java.util.TreeSet;
 
 /** A copy of the keys below a prefix. Reads use whole keys, and do not wait. */
 public final class FollowedKeys extends Part {
+  private static final Duration OWN_WRITE_TIME = Duration.ofSeconds(1);
+  private static final Duration OWN_WRITE_INTERVAL = Duration.ofMillis(20);
+  private final String prefix;
   private volatile SortedMap<String, Json> current = new TreeMap<>(); // Replaced, never changed.
   private SortedMap<String, Json> reported = current;
   private volatile String listedIn = ""; // The id of the session that keeps it current.
@@ -21,6 +24,7 @@ public final class FollowedKeys extends Part {
 
   FollowedKeys(Session session, String prefix) {
     super(session, "keys", Map.of("prefix", prefix));
+    this.prefix = prefix;
   }
 
   public Optional<Entry> get(String key) {
@@ -59,6 +63,39 @@ public final class FollowedKeys extends Part {
       }
     }
     return found;
+  }
+
+  /** Waits until the current copies of the key have this write or a newer one. */
+  static void awaitWrite(Session session, Entry written, TimeLimit ofCaller) {
+    var limit = ofCaller.atMost(OWN_WRITE_TIME);
+    String key = written.key();
+    String version = written.version();
+    try {
+      for (Part part : session.parts()) {
+        if (!(part instanceof FollowedKeys copy && key.startsWith(copy.prefix))) continue;
+        // Versions have no order, and the copy can skip one that was replaced.
+        while (copy.lacks(key, version, limit)) version = latestVersion(session.http, key, limit);
+      }
+    } catch (GrapevineException failure) {
+      // The write has succeeded, so a timeout, an interruption or a refusal ends only the wait.
+    }
+  }
+
+  /** Waits one interval. A missing key has the empty version. */
+  private boolean lacks(String key, String version, TimeLimit limit) {
+    return !Session.await(
+        lock,
+        () -> isStale() || get(key).map(Entry::version).orElse("").equals(version),
+        limit.atMost(OWN_WRITE_INTERVAL));
+  }
+
+  private static String latestVersion(Http http, String key, TimeLimit limit) {
+    try {
+      return http.once("GET", "state/" + Http.escape(key), null, limit).text("version");
+    } catch (Refused refused) {
+      if (refused.status == 404 && refused.field.equals("key")) return "";
+      throw refused;
+    }
   }
 
   FollowedKeys open(TimeLimit limit) {

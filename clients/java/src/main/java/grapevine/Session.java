@@ -50,6 +50,10 @@ final class Session {
     return TimeLimit.after(http.timeout);
   }
 
+  Iterable<Part> parts() {
+    return parts.values();
+  }
+
   /** Whether this is the present stream, and its heartbeats arrive. */
   boolean isLive(String streamId) {
     return !streamId.isEmpty()
