@@ -2,6 +2,7 @@ package grapevine
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"sort"
@@ -16,6 +17,7 @@ type FollowedKeys struct {
 	reported map[string]*Entry
 	source   *stream // It keeps the copy current.
 	problem  *RefusedError
+	saved    *savedCopy // Nil unless FollowSaved has made the copy.
 }
 
 // Follow waits for the present keys that begin with prefix, and keeps them current until ctx ends.
@@ -27,10 +29,66 @@ func (c *Client) Follow(ctx context.Context, prefix string) (*FollowedKeys, erro
 	if err == nil {
 		err = k.awaitFirst(bounded)
 	}
+	return k.opened(err)
+}
+
+// FollowSaved is Follow for a program that must start while its daemon is away. After a second at
+// most, it returns with a stale saved copy, or with none: see HasCopy. The values are saved
+// unencrypted, in the folder of the saved lists.
+func (c *Client) FollowSaved(ctx context.Context, prefix string) (*FollowedKeys, error) {
+	if c.http.life.Err() != nil {
+		return nil, ErrClosed
+	}
+	wait := firstListWaitMax
+	if c.http.Timeout < wait {
+		wait = c.http.Timeout
+	}
+	brief, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	k := &FollowedKeys{prefix: prefix, reported: map[string]*Entry{}}
+	k.saved = &savedCopy{savedLists: c.lists.saved, prefix: prefix}
+	k.saved.asSent = map[string]json.RawMessage{}
+	c.session.prepare("keys", &k.part, k)
+	go func() {
+		if err := c.session.addPrepared(ctx, &k.part); refusal(err).Status != 0 {
+			c.http.log.add(err) // The caller may have returned with the saved copy.
+		}
+	}()
+	// The timeout of these two waits has the same consequence as an absent daemon.
+	go func() {
+		_ = c.session.until(brief, c.session.isAway)
+		cancel()
+	}()
+	_ = k.wait(brief, func() bool { return k.current != nil || k.problem != nil })
+	if err := ctx.Err(); err != nil {
+		return k.opened(err)
+	}
+	return k.opened(k.loadIfUnknown())
+}
+
+func (k *FollowedKeys) loadIfUnknown() error {
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	if k.current != nil || k.err != nil {
+		return k.err
+	}
+	if k.problem != nil && k.problem.Status != 503 {
+		return k.problem
+	}
+	result := "the saved copy is stale"
+	if k.current = k.saved.load(); k.current == nil {
+		result = "there is no saved copy"
+	}
+	k.session.http.log.add(fmt.Errorf("no keys below '%s' have arrived; %s", k.prefix, result))
+	return nil
+}
+
+// opened ends the part after an error.
+func (k *FollowedKeys) opened(err error) (*FollowedKeys, error) {
 	if err == nil {
 		return k, nil
 	}
-	c.session.remove(&k.part, err)
+	k.session.remove(&k.part, err)
 	if old := refusal(err); old.Field == "path" {
 		old.Detail, old.Cure = "the daemon is too old to follow keys", "upgrade and restart it"
 		return nil, &old
@@ -79,6 +137,13 @@ func (k *FollowedKeys) Entries() (all []Entry) {
 	return all
 }
 
+// HasCopy is false while FollowSaved has neither a saved copy nor one from the daemon. If it is
+// true, an empty copy means that there were no such keys.
+func (k *FollowedKeys) HasCopy() (hasCopy bool) {
+	k.read(func() { hasCopy = k.current != nil })
+	return hasCopy
+}
+
 // IsStale reports that the daemon does not keep the copy current.
 func (k *FollowedKeys) IsStale() (isStale bool) {
 	k.read(func() { isStale = k.isStale() })
@@ -110,6 +175,12 @@ func (k *FollowedKeys) Changes(ctx context.Context) (found []KeyChange, err erro
 
 func (k *FollowedKeys) body() any { return object{"prefix": k.prefix} }
 
+func (k *FollowedKeys) refused() {
+	if k.saved != nil {
+		k.saved.delete()
+	}
+}
+
 func (k *FollowedKeys) take(item *wireItem, line []byte) error {
 	if item.Type != "keys" && item.Type != "stale" {
 		return nil
@@ -140,6 +211,9 @@ func (k *FollowedKeys) take(item *wireItem, line []byte) error {
 		k.current[each.Key] = each
 	}
 	k.source = k.session.stream.Load()
+	if k.saved != nil {
+		return k.saved.save(line, news.Changed, k.current)
+	}
 	return nil
 }
 

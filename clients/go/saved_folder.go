@@ -56,7 +56,7 @@ func (f savedFolder) pathOf(name string) (string, error) {
 }
 
 // read treats a file that is too old as missing.
-func (f savedFolder) read(name string) ([]byte, error) {
+func (f savedFolder) read(name string, ageMax time.Duration) ([]byte, error) {
 	path, err := f.pathOf(name)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (f savedFolder) read(name string) ([]byte, error) {
 	switch info, err := file.Stat(); {
 	case err != nil:
 		return nil, err
-	case time.Since(info.ModTime()) >= savedAgeMax:
+	case time.Since(info.ModTime()) >= ageMax:
 		return nil, fs.ErrNotExist
 	case info.Size() > savedBytesMax:
 		return nil, fmt.Errorf("%s has more than %d bytes", path, savedBytesMax)

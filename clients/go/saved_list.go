@@ -40,7 +40,7 @@ func (s *savedList) load() []Instance {
 	if !s.locate() {
 		return nil
 	}
-	content, err := s.folder.read(s.name)
+	content, err := s.folder.read(s.name, savedAgeMax)
 	if err != nil {
 		s.report(allowMissingFile(err))
 		return nil
@@ -133,22 +133,29 @@ func (s *savedList) delete() {
 	}
 }
 
-// locate sets the name. That depends on the token, so that a client with fewer rights gets no list.
 func (s *savedList) locate() bool {
+	hash, ok := s.hashOf(s.key)
+	if ok {
+		s.name = hash + ".json"
+	}
+	return ok
+}
+
+// hashOf depends on the token, so that a client with fewer rights finds no file.
+func (s *savedLists) hashOf(key string) (hash string, ok bool) {
 	if s.folder == "" {
-		return false
+		return "", false
 	}
 	o, token := s.options, s.options.Token
 	if token == "" && o.TokenFile != "" {
 		var err error
 		if token, err = readToken(o.TokenFile); err != nil {
 			s.report(err)
-			return false
+			return "", false
 		}
 	}
-	identity := fmt.Sprintf("%q", []string{"go", o.URL, o.State, o.Overlay, token, s.key})
-	s.name = fmt.Sprintf("%x.json", sha256.Sum256([]byte(identity)))
-	return true
+	identity := fmt.Sprintf("%q", []string{"go", o.URL, o.State, o.Overlay, token, key})
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(identity))), true
 }
 
 func (s *savedLists) report(err error) {

@@ -128,6 +128,10 @@ func (s *session) unavailable(err error) error {
 // add makes a part that lasts until ctx ends.
 func (s *session) add(ctx context.Context, route string, p *part, kind behaviour) error {
 	s.prepare(route, p, kind)
+	return s.addPrepared(ctx, p)
+}
+
+func (s *session) addPrepared(ctx context.Context, p *part) error {
 	if err := s.insert(ctx, p); err != nil {
 		return err
 	}

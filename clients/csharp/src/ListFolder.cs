@@ -92,7 +92,7 @@ namespace Grapevine {
     private static void Sweep(string folder) {
       foreach (var file in Directory.GetFiles(folder)) {
         // GRAPEVINE_LISTS may name a folder that also has other files of the user.
-        var isList = Regex.IsMatch(Path.GetFileName(file), @"^[0-9a-f]{32,64}\.");
+        var isList = Regex.IsMatch(Path.GetFileName(file), @"^[0-9a-f]{32,64}\.json");
         if (isList && IsOld(file)) File.Delete(file);
       }
     }

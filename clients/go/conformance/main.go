@@ -32,6 +32,7 @@ type line struct {
 	First, Last                          uint64
 	Add, Remove, Where, After, Command   []string
 	Outcomes                             []string
+	Saved                                bool
 	Body                                 any
 
 	IsIdempotent bool          `json:"is_idempotent"`
@@ -143,7 +144,11 @@ func obey(l line) (answer any, err error) {
 	case "lookup":
 		parts[l.Part], err = client.Lookup(ctx, l.Name, l.Tags...)
 	case "follow":
-		parts[l.Part], err = client.Follow(ctx, l.Prefix)
+		follow := client.Follow
+		if l.Saved {
+			follow = client.FollowSaved
+		}
+		parts[l.Part], err = follow(ctx, l.Prefix)
 	case "lookup_each":
 		return lookupEach(l)
 	case "serve":
@@ -297,6 +302,8 @@ func onKeys(keys *gv.FollowedKeys, l line) (any, error) {
 	switch l.Do {
 	case "text":
 		return keys.Text(l.Key, "none"), nil
+	case "has_copy":
+		return keys.HasCopy(), nil
 	case "copy":
 		return inOrder(keys.Entries()), nil
 	case "changes":

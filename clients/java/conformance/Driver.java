@@ -125,7 +125,10 @@ public final class Driver {
       case "subscribe" -> parts.put(name, client.subscribe(filter()));
       case "register" -> parts.put(name, client.register(service()));
       case "lookup" -> parts.put(name, client.lookup(line.text("name"), texts("tags")));
-      case "follow" -> parts.put(name, client.follow(line.text("prefix")));
+      case "follow" -> {
+        String prefix = line.text("prefix");
+        parts.put(name, line.is("saved") ? client.followSaved(prefix) : client.follow(prefix));
+      }
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
       case "publisher" -> parts.put(name, client.publisher());
       case "send" -> ((Publisher) parts.get(name)).publish(line.text("topic"), payload());
@@ -201,6 +204,7 @@ public final class Driver {
       case "nearest" -> distinct(Stream.generate(((Lookup) part)::nearest).limit(500));
       case "pick" -> distinct(Stream.generate(((Lookup) part)::pick).limit(500));
       case "text" -> ((FollowedKeys) part).text(line.text("key"), "none");
+      case "has_copy" -> ((FollowedKeys) part).hasCopy();
       case "copy" -> inOrder(((FollowedKeys) part).entries());
       case "changes" -> inOrder(((FollowedKeys) part).changes(LONG));
       case "is_stale" ->

@@ -225,6 +225,7 @@ fn sweep(folder: &Path) -> io::Result<()> {
         let digits =
             entry.file_name().to_string_lossy().bytes().take_while(u8::is_ascii_hexdigit).count();
         if digits >= HASH_DIGITS
+            && entry.path().extension() != Some("keys".as_ref()) // Saved copies do not expire.
             && matches!(if_present(entry.metadata())?, Some(it) if is_old(&it, AGE_MAX))
         {
             if_present(fs::remove_file(entry.path()))?;

@@ -161,7 +161,16 @@ public final class Client implements AutoCloseable {
 
   /** Waits for the present keys that begin with the prefix, and keeps a copy of them current. */
   public FollowedKeys follow(String prefix) {
-    return new FollowedKeys(session, prefix).open(limit());
+    return new FollowedKeys(session, prefix, null).open(limit());
+  }
+
+  /**
+   * As {@link #follow}, for a program that must start while its daemon is away. After a second at
+   * most, it returns with a stale saved copy, or with none: see {@link FollowedKeys#hasCopy}. The
+   * values are saved unencrypted, in the folder of the saved lists.
+   */
+  public FollowedKeys followSaved(String prefix) {
+    return new FollowedKeys(session, prefix, lookups.folder).open(limit());
   }
 
   public Entry put(String key, String text) {

@@ -2,6 +2,9 @@ package grapevine;
 
 import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -15,16 +18,20 @@ import java.util.TreeSet;
 public final class FollowedKeys extends Part {
   private static final Duration OWN_WRITE_TIME = Duration.ofSeconds(1);
   private static final Duration OWN_WRITE_INTERVAL = Duration.ofMillis(20);
+  private static final Duration FIRST_KEYS_TIME = Duration.ofSeconds(1); // Then it reads the file.
   private final String prefix;
+  private final ListFolder folder; // Null if the copy is not saved.
+  private boolean hasStreamFailed;
   private volatile SortedMap<String, Json> current = new TreeMap<>(); // Replaced, never changed.
   private SortedMap<String, Json> reported = current;
   private volatile String listedIn = ""; // The id of the session that keeps it current.
   private volatile boolean isKnown;
   private volatile Refused problem;
 
-  FollowedKeys(Session session, String prefix) {
+  FollowedKeys(Session session, String prefix, ListFolder folder) {
     super(session, "keys", Map.of("prefix", prefix));
     this.prefix = prefix;
+    this.folder = folder;
   }
 
   public Optional<Entry> get(String key) {
@@ -39,6 +46,14 @@ public final class FollowedKeys extends Part {
   /** Sorted by key. */
   public List<Entry> entries() {
     return current.values().stream().map(Entry::read).toList();
+  }
+
+  /**
+   * False while {@link Client#followSaved} has neither a saved copy nor one from the daemon. If it
+   * is true, an empty copy means that there were no such keys.
+   */
+  public boolean hasCopy() {
+    return isKnown;
   }
 
   /** True while the daemon does not keep the copy current. */
@@ -100,6 +115,7 @@ public final class FollowedKeys extends Part {
 
   FollowedKeys open(TimeLimit limit) {
     try {
+      if (folder != null) return openSaved(limit.atMost(FIRST_KEYS_TIME));
       session.add(this, limit);
       until(() -> isKnown || (problem != null && problem.status != 503), limit.left());
       if (error != null) throw error;
@@ -112,6 +128,53 @@ public final class FollowedKeys extends Part {
       throw new Refused(
           404, "the daemon is too old to follow keys", "upgrade and restart it", "path");
     }
+  }
+
+  private FollowedKeys openSaved(TimeLimit limit) {
+    session.add(this, limit);
+    synchronized (lock) {
+      until(() -> isKnown || problem != null || hasStreamFailed, limit.left());
+      if (!isKnown && problem != null && problem.status != 503) end(problem);
+      if (error != null) throw error;
+      if (isKnown) return this;
+      folder.withCopy(prefix, this::load);
+      String result = isKnown ? "the saved copy is stale" : "there is no saved copy";
+      BackgroundLog.warn("no keys below '" + prefix + "' have arrived; " + result);
+      return this;
+    }
+  }
+
+  private void load(Path file) throws IOException {
+    String text = ListFolder.read(file);
+    if (text == null) return;
+    Json saved = Json.parse(text);
+    var found = new TreeMap<String, Json>();
+    // A damaged entry must fail here, and not when the application reads it.
+    saved.each("entries").forEach(entry -> found.put(Entry.read(entry).key(), entry));
+    if (!(saved.get("entries").value() instanceof List) || found.containsKey("")) {
+      throw new IOException(file + " is no copy of keys");
+    }
+    current = found;
+    isKnown = true;
+  }
+
+  private void withFile(ListFolder.Action action) {
+    if (folder != null) folder.withCopy(prefix, action);
+  }
+
+  @Override
+  void streamFailed(int status) {
+    if (status == 401 || status == 403) withFile(Files::deleteIfExists);
+    synchronized (lock) {
+      hasStreamFailed = true;
+      lock.notifyAll();
+    }
+  }
+
+  @Override
+  void end(GrapevineException reason) {
+    if (reason instanceof Refused) withFile(Files::deleteIfExists);
+    super.end(reason);
   }
 
   @Override
@@ -127,6 +190,8 @@ public final class FollowedKeys extends Part {
           item.is("is_whole") ? new TreeMap<>() : new TreeMap<>(current);
       item.each("removed").forEach(key -> found.remove(key.text()));
       item.each("changed").forEach(entry -> found.put(entry.text("key"), entry));
+      var saved = new Json(Map.of("entries", found.values()));
+      withFile(file -> ListFolder.write(file, saved.toString()));
       current = found;
       listedIn = session.id;
       isKnown = true;

@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 /** The files of saved lists, as one client sees them. Its first failure is logged. */
 final class ListFolder {
@@ -44,9 +45,18 @@ final class ListFolder {
 
   /** Gives the path of a list to the action, unless the folder must not be used. Never throws. */
   void with(ServiceList.Key key, Action action) {
+    with(List.of(key.service(), key.tags().stream().sorted().toList()), ".json", action);
+  }
+
+  /** As {@code with}, for the saved copy of the keys below a prefix. */
+  void withCopy(String prefix, Action action) {
+    with(List.of(prefix), ".keys", action);
+  }
+
+  private void with(List<?> key, String extension, Action action) {
     if (!isEnabled) return;
     try {
-      action.run(open().resolve(hash(key) + ".json"));
+      action.run(open().resolve(hash(key) + extension));
     } catch (IOException | NoSuchAlgorithmException | RuntimeException failure) {
       if (!hasWarned.getAndSet(true)) BackgroundLog.warn("cannot use saved lists: " + failure);
     }
@@ -72,10 +82,10 @@ final class ListFolder {
     return isRecent.get();
   }
 
-  /** Null if the file is missing or too old. */
+  /** Null if the file is missing, or is a list that is too old. */
   static String read(Path file) throws IOException {
     try (var input = Files.newInputStream(file)) {
-      if (isOld(file)) return null;
+      if (isExpired(file)) return null;
       byte[] content = input.readNBytes(FILE_BYTES_MAX + 1);
       if (content.length > FILE_BYTES_MAX) throw new IOException(file + " is larger than 16 MiB");
       return new String(content, UTF_8);
@@ -122,9 +132,9 @@ final class ListFolder {
     throw new IOException(folder + " must be a folder of user " + user + " with the mode 700");
   }
 
-  private String hash(ServiceList.Key key) throws NoSuchAlgorithmException {
-    var tags = key.tags().stream().sorted().toList();
-    var identity = new Json(List.of("java", discovery.identity(), key.service(), tags));
+  private String hash(List<?> key) throws NoSuchAlgorithmException {
+    var client = Stream.of("java", discovery.identity());
+    var identity = new Json(Stream.concat(client, key.stream()).toList());
     var digest = MessageDigest.getInstance("SHA-256");
     return HexFormat.of().formatHex(digest.digest(identity.toString().getBytes(UTF_8)));
   }
@@ -132,10 +142,8 @@ final class ListFolder {
   private static void sweep(Path folder) throws IOException {
     try (var files = Files.newDirectoryStream(folder)) {
       for (Path file : files) {
-        // GRAPEVINE_LISTS may name a folder that also has other files of the user.
-        if (!file.getFileName().toString().matches("[0-9a-f]{32,64}\\..+")) continue;
         try {
-          if (isOld(file)) Files.delete(file);
+          if (isExpired(file)) Files.delete(file);
         } catch (NoSuchFileException gone) {
           // Another process has renamed or deleted it.
         }
@@ -143,7 +151,9 @@ final class ListFolder {
     }
   }
 
-  private static boolean isOld(Path file) throws IOException {
+  private static boolean isExpired(Path file) throws IOException {
+    // Copies of keys do not expire, and GRAPEVINE_LISTS may name a folder with other files.
+    if (!file.getFileName().toString().matches("[0-9a-f]{32,64}\\.json.*")) return false;
     return Files.getLastModifiedTime(file).toInstant().plus(AGE_MAX).isBefore(Instant.now());
   }
 }

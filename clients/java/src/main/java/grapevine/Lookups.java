@@ -8,7 +8,7 @@ import java.util.Set;
 /** Counts the open lookups of each list. It keeps no reference to them, and waits for no daemon. */
 final class Lookups {
   final Session session;
-  private final ListFolder folder;
+  final ListFolder folder;
   private final Map<ServiceList.Key, ServiceList> lists = new HashMap<>();
 
   Lookups(Session session) {
