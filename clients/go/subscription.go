@@ -26,12 +26,15 @@ type Subscription struct {
 	ended    chan struct{}
 	unread   []unreadItem // The daemon limits it.
 	position map[string]string
+
+	missedCause string
 }
 
 type unreadItem struct {
 	kind, cursor string
 	item         Item
 	batch        *receivedBatch
+	cause        string
 }
 
 // Subscribe follows what the filter names, until ctx ends.
@@ -63,6 +66,19 @@ func (s *Subscription) Cursor() string {
 		s.sendCursor(answer)
 	}
 	return <-answer
+}
+
+// MissedCause is the cause of the last Missed that you have received, such as "daemon_restart". It
+// is empty before the first one, and if that item has none.
+func (s *Subscription) MissedCause() (cause string) {
+	s.Cursor() // The delivering goroutine answers only after it has noted the last received item.
+	s.read(func() { cause = s.missedCause })
+	return cause
+}
+
+// IsConnected is false while the daemon is away or silent, and after the subscription has ended.
+func (s *Subscription) IsConnected() bool {
+	return s.Err() == nil && s.session.stream.Load().isFresh()
 }
 
 func (s *Subscription) sendCursor(answer chan<- string) { s.read(func() { answer <- s.cursor() }) }
@@ -165,6 +181,9 @@ func (s *Subscription) pop() {
 	if first.kind == "paused" {
 		s.attachedTo = nil
 	}
+	if _, isMissed := first.item.(Missed); isMissed {
+		s.missedCause = first.cause
+	}
 	s.pass(first.cursor)
 }
 
@@ -218,7 +237,7 @@ func (s *Subscription) take(wire *wireItem, line []byte) error {
 	}
 	item, err := wire.read(line)
 	if err == nil {
-		s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item, nil})
+		s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item, nil, wire.Cause})
 	}
 	return err
 }

@@ -57,6 +57,7 @@ type wireItem struct {
 	PublishedAtMs int64   `json:"published_at_ms"`
 	SeenAtMs      int64   `json:"seen_at_ms"`
 	Reason        string  `json:"reason"`
+	Cause         string  `json:"cause"`
 	HeartbeatMs   int64   `json:"heartbeat_ms"`
 	HasBatches    bool    `json:"has_batches"`
 	Channel       uint32  `json:"channel"`

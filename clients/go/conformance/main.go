@@ -236,6 +236,10 @@ func onPart(l line) (any, error) {
 		return nil, subscription.Err()
 	case "tally":
 		return tally(subscription, l), nil
+	case "missed_cause":
+		return subscription.MissedCause(), nil
+	case "is_connected":
+		return subscription.IsConnected(), nil
 	case "cursor":
 		return subscription.Cursor(), nil
 	case "report":

@@ -194,6 +194,8 @@ public final class Driver {
     return switch (line.text("do")) {
       case "next" -> describe(((Subscription) part).stream().findFirst());
       case "tally" -> tally((Subscription) part, number("first"), number("last"), number("size"));
+      case "missed_cause" -> ((Subscription) part).missedCause();
+      case "is_connected" -> ((Subscription) part).isConnected();
       case "cursor" -> ((Subscription) part).cursor();
       case "wait_for_drain" -> ((Registration) part).awaitDrain();
       case "drain_readers" -> drainReaders((Registration) part);

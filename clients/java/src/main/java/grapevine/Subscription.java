@@ -17,6 +17,7 @@ public final class Subscription extends Part {
   private final Queue<Unread> unread = new ArrayDeque<>(); // The daemon limits it.
   private final Map<String, String> position = new HashMap<>();
   private boolean isCursorPending; // Items can overtake the answer that has the first cursor.
+  private volatile String missedCause = "";
   private ReceivedBatch batch; // Not null while a part of a batch has been read.
 
   private record Unread(Json data, EventBatch events) {}
@@ -32,6 +33,19 @@ public final class Subscription extends Part {
       if (batch != null) pass(batch.cursor());
       return String.join(",", position.values());
     }
+  }
+
+  /**
+   * The cause of the last {@link Item.Missed} that you have got, such as "daemon_restart". It is
+   * empty before the first one, and if that item has none.
+   */
+  public String missedCause() {
+    return missedCause;
+  }
+
+  /** False while the daemon is away or silent, and after the subscription has ended. */
+  public boolean isConnected() {
+    return error == null && session.isLive(session.id);
   }
 
   /** The next item; empty after the timeout, or when the subscription is closed. */
@@ -76,7 +90,9 @@ public final class Subscription extends Part {
     if (type.equals("paused")) attachedTo = "";
     pass(next.data.text("cursor"));
     if (next.events != null) batch = new ReceivedBatch(next.data, next.events);
-    return read(type, next.data);
+    Item item = read(type, next.data);
+    if (item instanceof Item.Missed) missedCause = next.data.text("cause");
+    return item;
   }
 
   private Item readFromBatch() {
