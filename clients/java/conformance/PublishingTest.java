@@ -13,6 +13,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.logging.Logger;
 import java.util.stream.Stream;
 
 /** The limits of publishing, and the outcome of each of many calls. */
@@ -25,6 +27,24 @@ final class PublishingTest {
     callsAndPublishersAreLimited(state);
     theLastRangeCoversFailuresAboveTheLimit(state);
     theBufferHoldsOneMebibyte();
+    theLogCanPublishMoreThanTheBufferDuringAnOutage(state);
+  }
+
+  private static void theLogCanPublishMoreThanTheBufferDuringAnOutage(Path state) throws Exception {
+    var options = new Options().state(state.resolve("none")).timeout(Duration.ofMillis(50));
+    var client = new Client(options);
+    var publisher = client.publisher();
+    var published = new CompletableFuture<Void>();
+    var log = Logger.getLogger("grapevine");
+    log.setFilter(
+        record -> {
+          log.setFilter(null);
+          for (int count = 0; count < 3; count++) publisher.publish("logs", new byte[1 << 20]);
+          return published.complete(null);
+        });
+    publisher.publish("logs", EMPTY);
+    published.get(LONG.toSeconds(), TimeUnit.SECONDS);
+    client.close();
   }
 
   private static void eachCallHasItsOwnOutcome(Path state) throws Exception {

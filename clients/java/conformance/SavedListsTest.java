@@ -14,6 +14,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -59,6 +60,7 @@ public final class SavedListsTest {
       test.aDamagedFileIsNoList();
       test.aFileHasAtMost16MiB();
       test.aRefusalDeletesTheFile();
+      test.aDamagedCopyIsNotUsedAndARefusalDeletesIt();
       test.aGetIsNotRepeatedAfter504();
     } finally {
       daemon.stop(0);
@@ -75,11 +77,13 @@ public final class SavedListsTest {
     Files.createDirectory(folder);
     Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwx------"));
     Path foreign = folder.resolve("notes.json");
-    for (Path old : List.of(foreign, folder.resolve("0".repeat(64) + ".json"))) {
+    Path copy = folder.resolve("0".repeat(64) + ".keys");
+    for (Path old : List.of(foreign, copy, folder.resolve("0".repeat(64) + ".json"))) {
       Files.setLastModifiedTime(Files.createFile(old), FileTime.fromMillis(0));
     }
     LibraryTest.expect(1, countAfter(200, 200));
     Files.delete(foreign);
+    Files.delete(copy);
     var rights = Files.getPosixFilePermissions(save());
     LibraryTest.expect("rw-------", PosixFilePermissions.toString(rights));
   }
@@ -111,6 +115,33 @@ public final class SavedListsTest {
       LibraryTest.expectFailure(Refused.class, () -> countAfter(statuses[0], statuses[1]));
       LibraryTest.expect(false, Files.exists(file));
     }
+  }
+
+  private void aDamagedCopyIsNotUsedAndARefusalDeletesIt() throws IOException {
+    streamStatus = 200;
+    lookupStatus = 200;
+    try (var client = new Client(options)) {
+      client.ready();
+      var keys = client.followSaved("f/");
+      client.ready();
+      send("{'type':'keys','subscription':'1','is_whole':true,'changed':[{'key':'f/k'}]}");
+      LibraryTest.expect(1, keys.changes(Duration.ofMinutes(1)).size());
+    }
+    Path file = folder.toFile().listFiles()[0].toPath();
+    String good = Files.readString(file);
+    streamStatus = 503;
+    for (String text : List.of("", "{}", "{\"entries\":[null]}", "{\"entries\":[{}]}", good)) {
+      Files.writeString(file, text);
+      try (var client = new Client(options)) {
+        LibraryTest.expect(text.equals(good), client.followSaved("f/").hasCopy());
+      }
+    }
+    streamStatus = 403;
+    try (var client = new Client(options)) {
+      LibraryTest.expectFailure(Refused.class, Executors.callable((Runnable) client::ready));
+      LibraryTest.expectFailure(Refused.class, () -> client.followSaved("f/"));
+    }
+    LibraryTest.expect(false, Files.exists(file));
   }
 
   private void aGetIsNotRepeatedAfter504() {

@@ -365,3 +365,32 @@ fn tls_verifies_the_name_of_the_host() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn a_logger_can_publish_more_than_the_buffer_during_an_outage() -> Result<()> {
+    type Action = Box<dyn FnOnce() + Send>;
+    struct Logger(Mutex<Option<Action>>);
+    impl log::Log for Logger {
+        fn enabled(&self, _: &log::Metadata) -> bool {
+            true
+        }
+        fn log(&self, _: &log::Record) {
+            let action = self.0.lock().unwrap().take();
+            action.into_iter().for_each(|run| run());
+        }
+        fn flush(&self) {}
+    }
+    static LOGGER: Logger = Logger(Mutex::new(None));
+
+    let _alone = alone();
+    let client = Client::new(client_of("unix:/nonexistent".into(), Duration::from_millis(50)))?;
+    let (publisher, (done, result)) = (Arc::new(client.publisher()?), mpsc::channel());
+    let same = publisher.clone();
+    *LOGGER.0.lock().unwrap() = Some(Box::new(move || {
+        done.send((0..3).try_for_each(|_| same.publish("logs", vec![0; 1 << 20]))).unwrap();
+    }));
+    log::set_logger(&LOGGER).unwrap();
+    log::set_max_level(log::LevelFilter::Error);
+    publisher.publish("logs", "x")?;
+    result.recv_timeout(PATIENCE).unwrap()
+}
