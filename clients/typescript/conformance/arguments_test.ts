@@ -22,6 +22,7 @@ async function contentThatWouldBeLostIsATypeError(): Promise<void> {
   for (const call of [
     () => client.get({ id: 7 } as never),
     () => client.subscribe(/a/ as never),
+    () => client.subscribe({ topic: "a" } as never),
     () => client.subscribe(new Set("a") as never),
     () => client.subscribe("a", "b"),
     () => client.lookup("web", "blue" as never),

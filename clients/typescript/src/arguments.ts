@@ -43,6 +43,8 @@ export function checkJson<T>(whole: T): T {
 export function toFilter(what: string | readonly string[] | Filter): Filter {
   if (typeof what === "string") return { topics: [what] };
   if (Array.isArray(what)) return { topics: [...(what as string[])] };
-  if (kindOf(what) === "Object") return checkJson(what as Filter);
+  // With the singular alone, the subscription would get all topics.
+  const isFilter = kindOf(what) === "Object" && ("topics" in what || !("topic" in what));
+  if (isFilter) return checkJson(what as Filter);
   throw wrongType(what, "a topic, an array of topics, or a filter such as { topics }");
 }

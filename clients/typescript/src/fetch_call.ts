@@ -181,7 +181,8 @@ export class FetchCall {
     if (CALLER_ERRORS.has(code)) return this.#fail(cause);
     const message = `${this.list.service} at ${instance.endpoint}: ${cause.message}`;
     const error = new (attempt.abort ? NoAnswer : NotSent)(message, { cause });
-    if (this.#state === "answered") {
+    // Nothing is repeated after a timeout, which may be that of the caller's dispatcher.
+    if (this.#state === "answered" || code === "UND_ERR_HEADERS_TIMEOUT") {
       this.list.balancer.failed(instance, performance.now());
       return this.#fail(error);
     }
