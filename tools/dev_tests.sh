@@ -3,17 +3,17 @@
 # shellcheck disable=SC2034  # dev_steps.sh reads these variables.
 
 DEFAULT_STEPS=(layers build unit web system clients simulated)
-CHECK_STEPS=(format workflows lint sanitizers fuzz asan scenarios mono lint-libraries
+CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan lint
     heavy year mutations)
 NAMED_STEPS=(unit-gcc tsan libraries platforms install old-programs calls site consul-clients
     grpc-clients containers pipeline pipeline-hosts deploys setup alerts provisioning endurance
     other-builds upgrades arm benchmarks determinism asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
-COMPUTING_STEPS+=' other-builds'
+COMPUTING_STEPS+=' sanitizers lint other-builds'
 
-# Which tests the divided steps run: `smoke` in ./dev test, `rest` in ./dev test checks, else `all`.
-DIVIDED_STEPS=(web system clients simulated)
+# Which tests the steps web, system, clients and simulated run: `smoke` in ./dev test, `rest` in
+# ./dev test checks, and otherwise `all`.
 PART=all
 
 # In `./dev test release`: the program from the package.
@@ -426,7 +426,7 @@ build_with_lab() {
         embed_wasm "$WASM"
         run_logged cmake --build build/dev -j "$JOBS" --target grapevine
         cp build/dev/grapevine build/wasm/grapevine
-    ) 9>build/lock
+    ) 9>build/dev.lock
 }
 
 step_platforms() {
@@ -597,8 +597,7 @@ test_release() {
         return
     fi
     SKIP_UNCHANGED=1
-    run_steps "${DEFAULT_STEPS[@]}"
-    run_steps "${CHECK_STEPS[@]}"
+    run_steps "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}"
     run_steps "${NAMED_STEPS[@]}"
 }
 
@@ -616,7 +615,10 @@ command_test() {
             SKIP_UNCHANGED=1 PART=smoke && set -- "${DEFAULT_STEPS[@]}"
             CLOSING_NOTE='./dev test checks runs the longer tests, and ./dev help lists all others'
             ;;
-        checks) SKIP_UNCHANGED=1 PART=rest && set -- "${DIVIDED_STEPS[@]}" "${CHECK_STEPS[@]}" ;;
+        checks)
+            SKIP_UNCHANGED=1 PART=rest
+            set -- build web system clients "${CHECK_STEPS[@]}" simulated
+            ;;
         release | 'release '*)
             check_steps "${@:2}"
             test_release "${@:2}"

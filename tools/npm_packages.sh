@@ -3,6 +3,9 @@
 # usage: npm_packages.sh [build]     With `build`, only Vite and what the page contains.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../web"
+# Two steps of ./dev test can call this at once.
+exec 8<package-lock.json
+flock 8
 stamp=node_modules/.installed${1:+-$1}
 for known in node_modules/.installed "$stamp"; do
     if cmp -s package-lock.json "$known"; then exit 0; fi

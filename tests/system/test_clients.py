@@ -178,7 +178,6 @@ class Clients(Case):
                             f"{name} lost an instance that always worked: {self.log(name)}")
 
     @unittest.skipUnless(WITH_ALL, "only ./dev test consul-clients fetches Traefik")
-    @pytest.mark.smoke
     def test_traefik_takes_weights_from_the_label_of_the_guide(self):
         one = self.start("one", "--consul-bind", bind=f"{ONE}:9471")
         label, = re.findall(r"`(traefik\S+weight)`",
