@@ -110,12 +110,13 @@ test("an event published on the page comes back, and can be followed @smoke", as
 });
 
 test("only topics that fit the pattern are shown", async () => {
+  for (const topic of ["claim.fits", "other"]) await beta.ask("POST", "/v1/overlays/demo/events", { topic, payload: "x" });
   const seen = await open("#/o/demo/events");
-  await seen.page.getByRole("gridcell", { name: "page.says", exact: true }).waitFor();
+  await seen.page.getByRole("gridcell", { name: "other", exact: true }).waitFor();
   await seen.page.getByLabel("Topics").fill("claim.*");
   await seen.page.getByRole("button", { name: "Show", exact: true }).click();
-  await seen.page.getByRole("gridcell", { name: "page.says", exact: true }).waitFor({ state: "detached" });
-  await seen.page.getByRole("gridcell", { name: "claim.0", exact: true }).waitFor();
+  await seen.page.getByRole("gridcell", { name: "other", exact: true }).waitFor({ state: "detached" });
+  await seen.page.getByRole("gridcell", { name: "claim.fits", exact: true }).waitFor();
   expect(seen.page.url()).toMatch(/events\?topic=claim\.\*$/);
   await closeClean(seen);
 });

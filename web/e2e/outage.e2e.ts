@@ -24,6 +24,8 @@ let page: Page;
 const bed = new Bed((daemons) => outage.start(daemons), async () => {
   seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, "#/o/shop", kScreen);
   page = seen.page;
+  // A fault is the cause of a reconfiguration only if the first file was written before it.
+  await region("History").getByRole("link", { name: "lb-1 reconfigured nginx" }).first().waitFor();
 });
 afterAll(() => outage.stop());
 
@@ -39,7 +41,6 @@ async function show(hash: string, ready: Locator): Promise<void> {
 test("while all is well, the page says so and warns of nothing @smoke", async () => {
   await page.getByRole("heading", { name: "All is well in shop" }).waitFor();
   await page.getByText("25 of 25").waitFor();
-  await region("History").getByRole("link", { name: "lb-1 reconfigured nginx" }).first().waitFor();
   // Seven members have just joined. A busy machine can leave real warnings in the history.
   expect(await page.locator("main > div > :not(.history) :is(.tone-warning, .tone-error)").count()).toBe(0);
   expect(await page.title()).toBe("Overview – shop – Grapevine");
