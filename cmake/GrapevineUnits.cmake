@@ -80,7 +80,10 @@ endfunction()
 
 # Large units are the default if clang compiles them, and if the memory holds two at once.
 function(grapevine_choose_unity)
-  set(unit_mebibytes 4500)  # The peak of clang for the largest unit.
+  set(unit_mebibytes 4000)  # The peak of clang for the largest unit.
+  if(GRAPEVINE_SANITIZE)
+    set(unit_mebibytes 6000)
+  endif()
   cmake_host_system_information(RESULT mebibytes QUERY AVAILABLE_PHYSICAL_MEMORY)
   # A container sees the memory of its host. The files are those of cgroups 2 and 1.
   foreach(file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)

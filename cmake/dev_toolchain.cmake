@@ -6,3 +6,7 @@ if(NOT CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
     set(CMAKE_CXX_COMPILER ${GRAPEVINE_CLANG})
   endif()
 endif()
+
+# With clang, CMake prefers llvm-objcopy, which damages the build id in the symbols of a program
+# that mold has linked.
+find_program(CMAKE_OBJCOPY objcopy)
