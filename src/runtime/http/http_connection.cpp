@@ -129,15 +129,19 @@ void HttpConnection::close_now() {
 // it had no effect. In the other phases, the answer closes the connection, or `await_request`
 // follows.
 void HttpConnection::on_server_stopping() {
-    if (phase_ != Phase::idle && phase_ != Phase::header && phase_ != Phase::body) return;
-    if (origin_.process) {
-        // From now on the client's writes fail. We read what it has written, and then the end.
-        error_code failure;
-        transport_->socket().shutdown(asio::socket_base::shutdown_receive, failure);
-        if (failure) close_now();
-    } else if (phase_ == Phase::idle) {
-        enter(Phase::idle, HttpServer::kStopGrace);
-    }
+    // Libraries up to 0.6.0 repeat a request after 503, but not after a failed write. So a busy
+    // client of the Unix socket gets a short time for its next request too.
+    constexpr Duration kLocalGrace = HttpServer::kStopGrace / 10;
+    if (phase_ != Phase::idle) return;
+    enter(Phase::idle, origin_.process ? kLocalGrace : HttpServer::kStopGrace);
+}
+
+/// Only for a Unix socket: the client's writes fail from now on. We read what it has written, and
+/// then the end.
+void HttpConnection::end_receiving() {
+    error_code failure;
+    transport_->socket().shutdown(asio::socket_base::shutdown_receive, failure);
+    if (failure) close_now();
 }
 
 bool HttpConnection::is_answering() const {
@@ -174,6 +178,7 @@ void HttpConnection::on_timer() {
             transport_->abort();
             return close_now();
         case Phase::idle:
+            if (server_->is_stopping && origin_.process) return end_receiving();
             return admission_ == Admission::full ? close_now() : refuse_full();
         case Phase::lingering:
             return close_now();
@@ -194,12 +199,11 @@ void HttpConnection::await_request() {
         enter(Phase::idle, server_->options.idle_timeout);
         if (is_keep_alive_) idle_place_ = server_->idle.insert(server_->idle.end(), this);
         release_buffers();
-        read();
-    } else {
-        enter(Phase::header, server_->options.header_timeout);
-        feed();
+        if (server_->is_stopping) on_server_stopping();
+        return read();
     }
-    if (server_->is_stopping) on_server_stopping();
+    enter(Phase::header, server_->options.header_timeout);
+    feed();
 }
 
 std::string_view HttpConnection::unparsed() const {

@@ -73,6 +73,7 @@ private:
 
     void enter(Phase phase, Duration patience);
     void leave_idle();
+    void end_receiving();
     /// States how much of its request and answer this connection has in memory.
     void hold(std::size_t bytes);
     void release_buffers();

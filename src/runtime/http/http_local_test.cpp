@@ -43,7 +43,8 @@ TEST_F(HttpLocal, a_stopping_server_answers_what_has_arrived_and_later_writes_fa
     constexpr std::string_view kRequest = "HEAD /echo HTTP/1.1\r\nHost: x\r\n\r\n";
     RawClient early(socket.path);
     RawClient late(socket.path);
-    for (RawClient* client : {&early, &late}) {
+    RawClient idle(socket.path);
+    for (RawClient* client : {&early, &late, &idle}) {
         client->send(kRequest);
         ASSERT_TRUE(client->read_until("\r\n\r\n").starts_with("HTTP/1.1 200"));
     }
@@ -54,7 +55,11 @@ TEST_F(HttpLocal, a_stopping_server_answers_what_has_arrived_and_later_writes_fa
     });
     EXPECT_TRUE(early.read_to_the_end().starts_with("HTTP/1.1 503"));
     EXPECT_TRUE(in_backlog->read_to_the_end().starts_with("HTTP/1.1 503"));
-    EXPECT_FALSE(late.send(kRequest));
+    if (late.send(kRequest)) {
+        EXPECT_TRUE(late.read_to_the_end().starts_with("HTTP/1.1 503"));
+    }
+    EXPECT_TRUE(idle.is_cut_off());
+    EXPECT_FALSE(idle.send(kRequest));
 }
 
 TEST_F(HttpLocal, the_file_is_for_its_owner_and_a_group_that_was_named) {

@@ -192,8 +192,8 @@ public:
 
     /// Accepts no new connections, and ends the others so that clients know what became of each
     /// request. Those that the handler has are finished. Any other request that arrives whole gets
-    /// 503, and the handler never sees it. Over a Unix socket, later writes of the client fail. TCP
-    /// cannot refuse writes, so an idle connection stays open for kStopGrace.
+    /// 503, and the handler never sees it. Over a Unix socket, the writes of a client soon fail.
+    /// TCP cannot refuse writes, so an idle connection stays open for kStopGrace.
     void stop_accepting();
     /// Calls `done` from the loop when no connection is open, unless the server has ended before.
     void when_closed(Loop::Task done);
