@@ -66,6 +66,14 @@ class ProcessTest(unittest.TestCase):
         self.assertEqual(self.run_program(program).count("0 to 0 were not published"), 3)
         self.assertEqual(sorted(self.published()), ["fork", "forkserver", "spawn"])
 
+    def test_a_child_does_not_wait_for_the_end_of_an_outage(self) -> None:
+        program = """
+            import multiprocessing, grapevine
+            publisher = grapevine.Client(state=".", timeout=3600).publisher()
+            multiprocessing.get_context("fork").Process(target=publisher.publish, args="t").start()
+        """
+        self.assertIn("a child ends with 1 unsent events", self.run_program(program))
+
     def test_a_log_handler_can_publish_while_the_daemon_is_away(self) -> None:
         program = """
             import logging, grapevine

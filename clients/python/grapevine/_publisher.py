@@ -23,6 +23,7 @@ FAILURES_MAX = 1024  # At the limit, the last range grows, and counts as possibl
 _BUSY_SECONDS_MAX = 60  # The daemon stops waiting for a slow member after 30.
 _BUSY_PAUSE_SECONDS = 0.02  # If the daemon names none.
 _SINGLY_SECONDS = 5  # An old daemon may have been upgraded by then.
+_CHILD_SECONDS_MAX = 4  # A lookup waits as long for a daemon that restarts.
 _IDLE_SECONDS = 1  # Then the thread ends, so that a dropped publisher can be collected.
 
 
@@ -280,9 +281,17 @@ def _flush_at_exit() -> None:
 
 
 def _flush_in_child() -> None:
-    if multiprocessing.parent_process():
-        _flush_at_exit()
-        background_log.flush()
+    """The parent may wait for its child within a request, so the child outwaits only a restart."""
+    if not multiprocessing.parent_process():
+        return
+    for each in _living():
+        try:
+            while not each._wait_until_settled(Deadline(_CHILD_SECONDS_MAX)):
+                each._session.http.request_once("GET", "/v1/health", None, Deadline(1))
+        except Error as error:
+            count = each._accepted - each._settled
+            background_log.error("grapevine: a child ends with %d unsent events: %s", count, error)
+    background_log.flush()
 
 
 def _register_finalizer(_: object = None) -> None:

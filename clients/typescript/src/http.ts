@@ -28,7 +28,7 @@ export class Http {
 
   constructor(private readonly options: Options) {
     checkUrl(options.url);
-    this.timeoutMs = options.timeoutMs ?? 30_000;
+    this.timeoutMs = Number(options.timeoutMs ?? 30_000); // A value of process.env is a text.
   }
 
   get listStore(): ListStore | undefined {
