@@ -209,8 +209,8 @@ fuzz_one() {
     mkdir -p "$learned" build/fuzz/crashes
     local folders=("$learned")
     [[ -d $given ]] && folders+=("$given")
-    # clang brings no program of its own that names the lines of a finding; binutils does. That takes
-    # half a minute, so the fuzzer must not name each new function that it reaches.
+    # clang brings no program of its own that names the lines of a finding; binutils does. That
+    # takes half a minute, so the fuzzer must not name each new function that it reaches.
     export ASAN_OPTIONS=allow_addr2line=1:external_symbolizer_path=/usr/bin/addr2line
     if ! "build/asan/tests/fuzz/$target" -max_total_time="$seconds" -timeout=10 -print_funcs=0 \
         -rss_limit_mb=1024 -print_final_stats=1 -artifact_prefix="$crashes" "${folders[@]}" \
