@@ -115,7 +115,7 @@ step_unit-gcc() {
     GRAPEVINE_FEWER_SEEDS=1 run_ctest --test-dir build/release -j $((JOBS + 1)) -LE heavy
 }
 
-# The same, and some whole daemons, under the sanitizers.
+# The tests of the step unit, and some whole daemons, under the sanitizers.
 step_asan() {
     build asan
     use_memory_for_files
@@ -130,7 +130,7 @@ test_sanitized_daemons() {
         run_pytest -n $((JOBS + 1)) --dist loadgroup -m sanitized
 }
 
-# The computing steps read no clock: the same programs and data give the same result.
+# Simulations read no clock: the same programs and data give the same result.
 skip_if_same_programs() {
     local data
     mapfile -t data < <(find src lab tests/golden -type f ! -name '*.[ch]pp' ! -name '*.md')

@@ -50,7 +50,7 @@ public:
 
 private:
     bool wait_for_answers(Lock& lock, const Limit& limit) {
-        if (std::this_thread::get_id() == reporter_) return false;  // It runs on_error.
+        if (std::this_thread::get_id() == reporter_) return false;  // on_error is the caller.
         const Deadline until = deadline_of({}, limit);
         const std::uint64_t count = outbox_.added_count();
         const auto is_done = [&] { return done_count_ >= count; };

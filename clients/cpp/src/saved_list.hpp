@@ -188,7 +188,7 @@ private:
         if (swept_by.exchange(getpid()) != getpid()) sweep();
     }
 
-    /// It spares all but lists: saved keys do not expire, and the folder may have other uses.
+    /// The sweep deletes only lists: saved keys do not expire, and the folder may have other uses.
     void sweep() const {
         for (const auto& each : std::filesystem::directory_iterator(folder_)) {
             const std::string name = each.path().filename();
