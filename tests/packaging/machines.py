@@ -15,6 +15,8 @@ from harness.networks import Namespace, Network, children
 from harness.waiting import SLOWNESS, Failed, becomes, eventually
 from package import output_of
 
+BOOT_ID = "/proc/sys/kernel/random/boot_id"
+
 
 class Machine:
     def __init__(self, root: Path, init: str) -> None:
@@ -61,6 +63,25 @@ class Machine:
         eventually(lambda: not Path(f"/proc/{self._init}").exists(), "the container does not end")
 
 
+def _show_own_boot_id(root: Path) -> None:
+    """systemd-nspawn gives each boot a new id, but the daemon's unit mounts a /proc of its own.
+
+    That would have the id of this machine, so the daemon would take a reboot for its own restart.
+    The mount of systemd-nspawn is replaced first: its source is deleted, so nothing can cover it.
+    """
+    for name, text in (
+            ("boot-id.service",
+             "[Unit]\nDefaultDependencies=no\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+             f"ExecStart=cp {BOOT_ID} /run/boot-id\nExecStart=umount {BOOT_ID}\n"
+             f"ExecStart=mount --bind /run/boot-id {BOOT_ID}\n"),
+            ("grapevine.service.d/boot-id.conf",
+             "[Unit]\nRequires=boot-id.service\nAfter=boot-id.service\n"
+             f"[Service]\nBindReadOnlyPaths=/run/boot-id:{BOOT_ID}\n")):
+        file = root / "usr/local/lib/systemd/system" / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+
+
 @contextlib.contextmanager
 def copy_of(template: Path, *files: Path) -> Iterator[Path]:
     """A root file system with these files in /srv."""
@@ -71,6 +92,7 @@ def copy_of(template: Path, *files: Path) -> Iterator[Path]:
             shutil.copy(file, root / "srv")
         # It would configure the kernel, which is that of this machine.
         (root / "etc/systemd/system/systemd-binfmt.service").symlink_to("/dev/null")
+        _show_own_boot_id(root)
         yield root
 
 
