@@ -46,6 +46,11 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::disk_failing, "disk_failing", Severity::error, ConditionScope::daemon,
      "the last write failed, or the disk does not answer",
      "free some space, or look for errors of the disk in the kernel's log"},
+    {ConditionKind::dns_setup_outdated, "dns_setup_outdated", Severity::warning,
+     ConditionScope::daemon,
+     "the interface `grapevine-dns` has the address that 0.6.0 or an earlier version gave it, "
+     "so the host's own name can resolve to 169.254.86.53",
+     "run `grapevine dns enable` as root on this host"},
     {ConditionKind::events_flooding, "events_flooding", Severity::warning, ConditionScope::overlay,
      "the events of the named member fill the retention, and are removed within 30 "
      "seconds; it ends 30 seconds after the last such removal",
@@ -165,6 +170,10 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::reload_failed, "reload_failed", Severity::error, ConditionScope::daemon,
      "the last reload was refused, as a whole or for an overlay or the TLS certificate",
      "correct what the text names, and run `grapevine reload`"},
+    {ConditionKind::renderer_behind, "renderer_behind", Severity::warning, ConditionScope::overlay,
+     "a renderer has been disconnected for 30 seconds, and has missed the removal of an instance "
+     "of the named service",
+     "start the renderer; if it is no longer used, dismiss the problem on its host"},
     {ConditionKind::reserve_in_use, "reserve_in_use", Severity::warning, ConditionScope::overlay,
      "requests go to instances whose daemon is silent",
      "repair those daemons or their gossip; `grapevine service show NAME` names the hosts"},

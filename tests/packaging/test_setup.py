@@ -18,9 +18,9 @@ from harness.claims import check, tell
 from harness.pages import read_examples
 from harness.processes import Processes
 from harness.waiting import eventually
-from machines import Machine, Machines, copy_libraries
+from machines import BOOT_ID, Machine, Machines, copy_libraries
 from package import CHECKOUT, output_of
-from templates import root_with_servers
+from templates import fetched, root_with_servers
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -45,19 +45,27 @@ WEB = "web.service.grapevine.internal"
 WEB_ADDRESS = "192.0.2.3"
 FETCH = f"curl -s http://{WEB}:8080/"
 ASK_DAEMON = f"dig @127.0.0.1 -p 8600 +short +tries=1 {WEB}"
-OUR_FILES = r"grapevine\.conf|grapevine-dns|grapevine-names"
+OUR_FILES = r"grapevine\.conf|grapevine-?dns|grapevine-names"
 DROP_IN = "/etc/systemd/resolved.conf.d/grapevine.conf"
 INSTALL = "dpkg --force-unsafe-io --install ~/grapevine_*.deb"
 LOOKUPS = "tests/packaging/lookups.py"
 FIRST_HOST = "docs/guide/first-host.md"
 RELEASE_0_5_0 = "144d9d72"
+RELEASE_0_6_0 = "b5d7f553"
+OWN_NAME = """echo 'class Own { public static void main(String[] all) throws Exception {
+        System.out.println(java.net.InetAddress.getLocalHost().getHostAddress());
+    } }' > /srv/Own.java
+    java /srv/Own.java; hostname -i | cut -d ' ' -f 1
+    python3 -c 'import socket as s; print(s.gethostbyname(s.gethostname()))
+print(s.getaddrinfo(s.gethostname(), 0, s.AF_INET)[0][4][0])'"""
+ADVERTISED = "grapevine overlay show prod --json | jq -r '.advertise[]'"
 
 
-def follow_advice(machine: Machine, command: str, reason: str) -> None:
-    before = machine.run(STATE)
+def follow_advice(machine: Machine, command: str, reason: str, state: str = STATE) -> None:
+    before = machine.run(state)
     done = machine.attempt(command)
     check(done.returncode != 0 and reason in done.stdout, f"it says: {reason}", done.stdout)
-    check(machine.run(STATE) == before, "and changes nothing")
+    check(machine.run(state) == before, "and changes nothing")
     advice, = re.findall(r"cure: .*?run: (.*)", done.stdout)
     machine.run(advice)
 
@@ -77,7 +85,7 @@ class Site(Machines):
         self.follow_readme()
 
     def prepare(self, name: str, preparation: str) -> Machine:
-        machine = self.add(name, root_with_servers("jq", "openssh-server"))
+        machine = self.add(name, root_with_servers("jq", "openssh-server", "default-jdk-headless"))
         shutil.copy(CHECKOUT / LOOKUPS, machine.root / "srv")
         shutil.copy(self.deb, machine.root / "root")
         (machine.root / "etc/dpkg/dpkg.cfg.d/no-sync").write_text("force-unsafe-io\n")
@@ -149,9 +157,32 @@ def test_both_commands_can_be_repeated(site: Site) -> None:
 
 
 def test_it_all_works_after_a_reboot(site: Site) -> None:
+    seen = f"cat /proc/$(systemctl show --value -p MainPID grapevine)/root{BOOT_ID}"
     for name in PREPARATIONS:
+        before = site.machines[name].run(seen)
         site.reboot(name)
+        after = site.machines[name].run(seen)
+        check(before != after == site.machines[name].run(f"cat {BOOT_ID}"),
+              f"the daemon of {name} sees a new boot", before, after)
+        site.machines[name].shows("the other commands of its unit run too",
+                                  "systemctl is-active grapevine-started.target", "active")
     check_all_works(site)
+
+
+def test_the_name_and_the_address_of_the_host_stay_its_own(site: Site) -> None:
+    alpha = site.machines["alpha"]
+    alpha.run("""apt-get install -y --no-install-recommends default-jdk-headless jq
+        echo 127.0.0.1 localhost > /etc/hosts; grapevine dns disable""")
+    before = alpha.run(f"{OWN_NAME}; {ADVERTISED}")
+    check(site.places["alpha"].address in before, "the host's name has its address", before)
+    alpha.run("grapevine dns enable")
+    alpha.shows("Java, Python and the daemon have the same address as before",
+                f"{OWN_NAME}; {ADVERTISED}", before)
+    shutil.copy(fetched("consul", "consul") / "bin/consul", alpha.root / "srv")
+    alpha.shows("Consul still finds one private address",
+                """timeout 5 /srv/consul agent -data-dir /tmp/consul -dns-port -1 |
+                grep -m 1 -o 'Cluster Addr: [0-9.]*'""",
+                f"Cluster Addr: {site.places['alpha'].address}")
 
 
 def test_dns_can_be_undone(site: Site) -> None:
@@ -271,32 +302,48 @@ def test_systemd_holds_only_sockets_that_will_answer(site: Site) -> None:
     check_all_works(site)
 
 
-def package_of_0_5_0(site: Site) -> Path:
+def install_release(site: Site, release: str) -> None:
     """With the program, the unit and the scripts of that release."""
-    tree, deb = site.deb.with_name("old"), site.deb.with_name("old.deb")
+    tree, deb = site.deb.with_name(release), site.deb.with_name("old.deb")
     output_of("dpkg-deb", "--raw-extract", site.deb, tree)
-    program = output_of(CHECKOUT / "tests/compatibility/build_release.sh", RELEASE_0_5_0)
+    program = output_of(CHECKOUT / "tests/compatibility/build_release.sh", release)
     output_of("objcopy", "--strip-all", program, tree / "usr/bin/grapevine")
     sources = {tree / f"DEBIAN/{name}": f"debian/{name}.sh"
                for name in ("postinst", "prerm", "postrm")}
     sources[next(tree.rglob("system/grapevine.service"))] = "grapevine.service"
     for target, source in sources.items():
         target.write_text(
-            output_of("git", "-C", CHECKOUT, "show", f"{RELEASE_0_5_0}:packaging/{source}") + "\n")
+            output_of("git", "-C", CHECKOUT, "show", f"{release}:packaging/{source}") + "\n")
     output_of("dpkg-deb", "-Znone", "--build", tree, deb)
     for machine in site.machines.values():
         copy_libraries(program, machine.root)
-    return deb
+        shutil.copy(deb, machine.root / "srv")
+        machine.run("systemctl reset-failed; dpkg --force-unsafe-io --install /srv/old.deb")
+    check_all_works(site)
+
+
+@pytest.mark.timeout(5400)  # Its first run compiles that release.
+def test_0_6_0_ignores_the_new_interface_and_a_warning_leads_from_its_own(site: Site) -> None:
+    alpha = site.machines["alpha"]
+    alpha.run("apt-get install -y jq")
+    before = alpha.run(ADVERTISED)
+    install_release(site, RELEASE_0_6_0)
+    alpha.shows("the old daemon advertises only the host's address", ADVERTISED, before)
+    alpha.run("grapevine dns disable; grapevine dns enable")
+    for machine in site.machines.values():
+        machine.run(INSTALL)
+    cure = "grapevine status | grep -c 'on that host: grapevine dns enable' || true"
+    site.machines["beta"].shows("status names the cure", cure, "1")
+    alpha.run("grapevine dns enable")
+    alpha.shows("the old address is gone", "ip address | grep -c 169.254 || true", "0")
+    site.machines["beta"].shows("so is the warning", cure, "0")
+    check_all_works(site)
 
 
 @pytest.mark.timeout(5400)  # Its first run compiles that release.
 def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date(site: Site) -> None:
-    old = package_of_0_5_0(site)
+    install_release(site, RELEASE_0_5_0)
     alpha, beta = site.machines["alpha"], site.machines["beta"]
-    for machine in site.machines.values():
-        shutil.copy(old, machine.root / "srv")
-        machine.run("systemctl reset-failed; dpkg --force-unsafe-io --install /srv/old.deb")
-    check_all_works(site)
     # As with DHCP, for which 0.5.0 writes a drop-in.
     alpha.run(f"""sed -i /^DNS=/d /etc/systemd/resolved.conf; systemctl restart systemd-resolved
         resolvectl dns lan {NAME_SERVER}""")
@@ -335,12 +382,45 @@ def test_nginx_with_the_name_of_a_service_runs_after_each_boot(site: Site) -> No
                                       "systemctl is-active nginx", "active")
             site.machines[name].shows(
                 "the wait has ended because names resolve",
-                "systemctl show -p ExecStart grapevine-names | grep -o 'code=.*status=[0-9]*'",
+                """systemctl show -p ExecStart grapevine-names | grep getent |
+                grep -o 'code=.*status=[0-9]*'""",
                 "code=exited ; status=0")
     site.machines["gamma"].shows(
         "the wait also succeeds without names", """systemctl stop grapevine
         systemctl restart grapevine-names; systemctl is-active grapevine-names
         systemctl start grapevine""", "active")
+
+
+def add_boot_step(machine: Machine, name: str, after: str, command: str) -> None:
+    """A unit without which the network is not online."""
+    (machine.root / f"etc/systemd/system/{name}.service").write_text(
+        f"[Unit]\nAfter={after}\nBefore=network-online.target\n[Service]\nType=oneshot\n"
+        f"RemainAfterExit=yes\nExecStart={command}\n")
+    machine.run(f"systemctl add-wants network-online.target {name}")
+
+
+def test_a_slow_network_fails_no_nginx_and_the_wait_closes_no_cycle(site: Site) -> None:
+    """The last test has installed nginx."""
+    for name in PREPARATIONS:
+        add_boot_step(site.machines[name], "slow-link", "network.target", "sleep 20")
+        site.reboot(name)
+        site.machines[name].shows(f"nginx runs on {name}", "systemctl is-active nginx", "active")
+        site.machines[name].run("rm /etc/systemd/system/{,*.wants/}slow-link.service")
+    add_boot_step(site.machines["alpha"], "vpn", "nss-lookup.target", "true")
+    site.reboot("alpha")
+    site.machines["alpha"].shows(
+        "a VPN that needs names, and that the network waits for, loses no job",
+        """systemctl is-active vpn grapevine grapevine-names nss-lookup.target network-online.target
+        journalctl -b | grep -c 'ordering cycle' || true""", "active " * 5 + "0")
+    check_all_works(site)
+
+
+def test_root_is_sent_to_the_unit_of_the_daemon(site: Site) -> None:
+    gamma = site.machines["gamma"]
+    gamma.run("systemctl stop grapevine")
+    follow_advice(gamma, "grapevine agent", "belongs to the user grapevine",
+                  "ls -l /var/lib/grapevine")
+    check_all_works(site)
 
 
 def test_a_purge_undoes_the_setup(site: Site) -> None:

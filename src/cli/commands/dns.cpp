@@ -9,6 +9,7 @@
 
 #include "cli/command.hpp"
 #include "cli/remote.hpp"
+#include "daemon/host/resolver_link.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
@@ -20,13 +21,16 @@ constexpr std::size_t kDnsSetupReadBytes = 1024 * 1024;
 
 // -- systemd-resolved --
 
-constexpr std::string_view kResolvedLink = kResolvedUnit.unit;
-
 /// The servers or domains that resolved has, apart from ours.
 struct ResolvedList {
     bool is_global = false;
     bool is_on_link = false;
 };
+
+bool is_our_link(std::string_view description) {
+    return description.contains(daemon::kResolverBridge) ||
+           description.contains(daemon::kResolverPort);
+}
 
 /// Reads lines such as "Global: 192.0.2.1" and "Link 2 (eth0): 192.0.2.2", which can be continued.
 Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours) {
@@ -45,7 +49,7 @@ Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours
             owner = word;
         } else if (word == "Link" || word == "Delegate") {
             std::getline(words, owner, ':');
-        } else if (std::ranges::count(ours, word) == 0 && !owner.contains(kResolvedLink)) {
+        } else if (std::ranges::count(ours, word) == 0 && !is_our_link(owner)) {
             (owner == "Global:" ? list.is_global : list.is_on_link) = true;
         }
     }
@@ -67,12 +71,13 @@ ResolverLines drop_in_for_resolved(const NameServer& server) {
     return {text, kResolvedDropIn};
 }
 
-/// resolved uses an interface only if it has a carrier, and an address whose scope is global. More
-/// kernels have veth than dummy. The daemon advertises 169.254.0.0/16 only as a last resort.
+/// resolved uses an interface only if it has a carrier, and an address whose scope is wider than
+/// the link. It also answers the host's own name with all such addresses, the widest scope first.
+/// So ours has the scope site, and the interfaces get no IPv6 address.
 std::string unit_for_resolved(const NameServer& server) {
     return fmt::format(
-        R"(# systemd-resolved: /etc/systemd/system/{0}.service
-# Then: {3}systemctl daemon-reload && systemctl enable {0} && systemctl restart {0}
+        R"(# systemd-resolved: {path}
+# Then: {first}systemctl daemon-reload && systemctl enable {unit} && systemctl restart {unit}
 # DNS= in resolved.conf would send other names to the daemon too, so it gets an interface.
 [Unit]
 Description=Let systemd-resolved ask Grapevine
@@ -82,31 +87,39 @@ PartOf=systemd-resolved.service
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=ip link add name {0} up type veth peer name {0}0
-ExecStart=ip link set dev {0}0 up
-ExecStart=ip address add 169.254.86.53/32 dev {0} scope global
-ExecStart=resolvectl default-route {0} no
-ExecStart=resolvectl dnssec {0} no
-ExecStart=resolvectl dnsovertls {0} no
-ExecStart=resolvectl domain {0} ~{2}
-ExecStart=resolvectl dns {0} {1}
-ExecStopPost=-ip link delete dev {0}
+ExecStart=ip link add name {bridge} multicast off type bridge
+ExecStart=ip link add name {port} master {bridge} type veth peer name {port}0
+ExecStart=sh -ec 'for link in {port}0 {port} {bridge}; do \
+    ip link set dev $$link addrgenmode none || true; ip link set dev $$link up; done'
+ExecStart=ip address add {address}/32 dev {bridge} scope site
+ExecStart=resolvectl default-route {bridge} no
+ExecStart=resolvectl dnssec {bridge} no
+ExecStart=resolvectl dnsovertls {bridge} no
+ExecStart=resolvectl domain {bridge} ~{domains}
+ExecStart=resolvectl dns {bridge} {server}
+ExecStopPost=-ip link delete dev {port}
+ExecStopPost=-ip link delete dev {bridge}
 
 [Install]
 WantedBy=systemd-resolved.service
 )",
-        kResolvedLink, to_string(server.address), fmt::join(server.domains, " ~"),
-        host_has(kResolvedDropIn.path)
-            ? fmt::format("rm {} && systemctl restart systemd-resolved && ", kResolvedDropIn.path)
-            : "");
+        fmt::arg("path", kResolvedUnit.path), fmt::arg("unit", kResolvedUnit.unit),
+        fmt::arg("bridge", daemon::kResolverBridge), fmt::arg("port", daemon::kResolverPort),
+        fmt::arg("address", daemon::kResolverAddress),
+        fmt::arg("server", to_string(server.address)),
+        fmt::arg("domains", fmt::join(server.domains, " ~")),
+        fmt::arg("first", host_has(kResolvedDropIn.path)
+                              ? fmt::format("rm {} && systemctl restart systemd-resolved && ",
+                                            kResolvedDropIn.path)
+                              : ""));
 }
 
 /// Root tries it in a network of its own, which changes nothing on the host.
 bool can_make_interface() {
     if (host_has("/sys/class/net/grapevine-dns")) return true;
-    const Texts trial = ::geteuid() == 0
-                            ? Texts{"unshare", "--net", "ip", "link", "add", "type", "veth"}
-                            : Texts{"ip", "-Version"};
+    const Texts trial = ::geteuid() == 0 ? Texts{"unshare", "--net", "sh", "-c",
+                                                 "ip link add type veth && ip link add type bridge"}
+                                         : Texts{"ip", "-Version"};
     return output_within(trial, std::chrono::seconds(10)).has_value();
 }
 

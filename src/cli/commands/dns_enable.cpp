@@ -10,6 +10,7 @@
 
 #include "cli/commands/dns.hpp"
 #include "cli/daemon_command.hpp"
+#include "daemon/host/resolver_link.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
 
@@ -53,6 +54,10 @@ using ResolverSetup = std::vector<ResolverLines>;
 
 /// The name of an address resolves as soon as the lists of its overlay have settled, whatever the
 /// host is called by then. The unit does not run our program, so it also works after a downgrade.
+///
+/// The daemon starts after network-online.target, so the 15 seconds must begin there. With After=
+/// on that target, a unit between nss-lookup.target and it would close a cycle, and systemd would
+/// drop a job. So the unit waits only while that target is pending and another job is running.
 ResolverLines unit_that_awaits_names(const Texts& overlays, const std::string& domain) {
     Texts names;
     for (const std::string& overlay : overlays) {
@@ -70,6 +75,8 @@ Wants=nss-lookup.target
 [Service]
 Type=oneshot
 RemainAfterExit=yes
+ExecStart=-sh -c 'while systemctl list-jobs --no-legend network-online.target | grep -q waiting && \
+    systemctl list-jobs --no-legend | grep -v grapevine-names | grep -q running; do sleep 0.5; done'
 ExecStart=-timeout 15 sh -c 'until timeout 2 getent hosts {}; do sleep 0.2; done'
 StandardOutput=null
 
@@ -104,11 +111,11 @@ bool has_added_settings(const ResolverLines& drop_in) {
 /// For a setup that works. Its file stays if possible, because it can have lines for Docker.
 ResolverLines updated_lines(const ResolverSetup& present, const ResolverLines& fresh) {
     const ResolverLines* old = lines_in(present, fresh.file);
-    if (old == nullptr && fresh.file.path == kResolvedUnit.path) {
-        old = lines_in(present, kResolvedDropIn);
-        if (old != nullptr && !has_added_settings(*old)) return fresh;
-    }
-    return old != nullptr ? *old : fresh;
+    if (fresh.file.path != kResolvedUnit.path) return old != nullptr ? *old : fresh;
+    // The unit of 0.6.0 and earlier has no bridge.
+    if (old != nullptr) return old->text.contains(daemon::kResolverBridge) ? *old : fresh;
+    old = lines_in(present, kResolvedDropIn);
+    return old != nullptr && has_added_settings(*old) ? *old : fresh;
 }
 
 Attempt<ResolverSetup> installed_setup() {
@@ -274,7 +281,7 @@ private:
                 "{}, and run: grapevine dns enable\n",
                 has_added_settings(lines)
                     ? fmt::format("move your own lines out of {}", lines.file.path)
-                    : "install iproute2 and allow veth interfaces");
+                    : "install iproute2 and allow veth and bridge interfaces");
         }
         return {};
     }
@@ -414,7 +421,7 @@ void add_dns_switches(Commands& family) {
 
 It starts the daemon's DNS server, and sets up systemd-resolved, dnsmasq or unbound. It then tests a
 name of the overlay and an ordinary name, and undoes its change if one of them does not resolve.
-At a boot, units such as nginx then wait up to 15 seconds for these names.)");
+At a boot, units such as nginx then wait for the network, and up to 15 seconds for these names.)");
     family.add<DnsDisable>("disable", "Undo 'enable'.", R"(Examples:
   sudo grapevine dns disable)");
 }

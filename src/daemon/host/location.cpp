@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "base/limits.hpp"
+#include "daemon/host/resolver_link.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "protocol/find.hpp"
 
@@ -77,7 +78,9 @@ std::vector<OwnAddress> own_addresses(const Interfaces& interfaces,
                                       const std::vector<std::string>& seeds) {
     std::vector<OwnAddress> all;
     for (const Interface& interface : interfaces) {
-        if (!interface.is_up) continue;
+        if (!interface.is_up || interface.name == kResolverBridge ||
+            interface.name == kResolverPort)
+            continue;
         std::vector<std::pair<Reach, bool>> seen;
         for (const Subnet& subnet : interface.addresses) {
             const Reach reach = reach_of(subnet, interface, interfaces, seeds);

@@ -57,6 +57,15 @@ TEST(Location, a_new_overlay_takes_ipv6_only_if_the_host_or_a_seed_needs_it) {
     EXPECT_TRUE(needs_ipv6({"192.0.2.9:9471", "[2001:db8::9]:9471"}, host.around.interfaces));
 }
 
+TEST(Location, the_address_for_the_resolver_is_not_even_a_last_resort) {
+    Machine host;
+    host.add("br-grapevinedns", "bridge", {"203.0.113.253/32"});
+    host.add("grapevine-dns", "veth", {"169.254.86.53/32"});
+    EXPECT_EQ(host.announced(), "127.0.0.1:0");
+    host.add("eth0", "", {"169.254.1.2/16"});
+    EXPECT_EQ(host.announced(), "169.254.1.2:0");
+}
+
 TEST(Location, a_bridge_with_a_physical_port_comes_before_others) {
     Machine host;
     for (int number = 0; number < 4; ++number) {
