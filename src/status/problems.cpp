@@ -751,11 +751,18 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
         add_dismissals(host, is_listed && listed->kind == ProblemKind::isolated, meant, now_ms,
                        dismissed);
     for (const HostView& host : overview.hosts) {
-        for (const service::Testimony& each : host.bulletin.testimonies) {
-            if (host.id != overview.self || wanted != "unserved:" + each.service) continue;
+        if (host.id != overview.self) continue;
+        const auto withdraw = [&](const std::string& service) {
             dismissed.ids.push_back(wanted);
-            dismissed.unserved.push_back(each.service);
-            dismissed.services.push_back(each.service);
+            dismissed.unserved.push_back(service);
+            dismissed.services.push_back(service);
+        };
+        for (const service::Testimony& each : host.bulletin.testimonies) {
+            if (wanted == "unserved:" + each.service) withdraw(each.service);
+        }
+        for (const control::Condition& each : host.bulletin.conditions) {
+            if (each.kind == control::ConditionKind::renderer_behind && wanted == id_of(each))
+                withdraw(each.subject);
         }
     }
     std::ranges::sort(dismissed.ids);
@@ -767,7 +774,8 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
                       "use 'grapevine retire' with a pattern", "problem");
     }
     if (!dismissed.ids.empty()) return dismissed;
-    if (is_listed && listed->kind == ProblemKind::service_unserved) {
+    if (is_listed && (listed->kind == ProblemKind::service_unserved ||
+                      listed->condition == rule_of(control::ConditionKind::renderer_behind).name)) {
         return refuse(
             Refusal::Code::conflict,
             fmt::format("'{}' is dismissed by its id, on the host that reports it", listed->id),

@@ -1,7 +1,10 @@
 #include "service/testimony/rendered_lists.hpp"
 
 #include <algorithm>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include "base/text/shell.hpp"
 #include "control/limits.hpp"
 
 namespace grapevine::service {
@@ -89,11 +92,14 @@ std::vector<ReaderBook::Demand> RenderedLists::tick(
         }
         const bool is_stuck = watched.reader == 0 || watched.refused_index != 0 ||
                               (watched.asked && now >= watched.asked_at + kReloadTime);
-        const bool names_none =
-            !watched.present.empty() &&
-            std::ranges::none_of(watched.confirmed.marks, [&](std::uint32_t mark) {
-                return std::ranges::binary_search(watched.present, mark);
-            });
+        const auto is_present = [&present = watched.present](std::uint32_t mark) {
+            return std::ranges::binary_search(present, mark);
+        };
+        const bool names_some = std::ranges::any_of(watched.confirmed.marks, is_present);
+        const bool names_none = !watched.present.empty() && !names_some;
+        const bool has_missed_removal = watched.reader == 0 && names_some &&
+                                        !std::ranges::all_of(watched.confirmed.marks, is_present);
+        watched.behind_since = has_missed_removal ? std::min(watched.behind_since, now) : kNever;
         watched.outdated_since =
             is_stuck && names_none ? std::min(watched.outdated_since, now) : kNever;
     }
@@ -114,7 +120,8 @@ void RenderedLists::has_list(ReaderBook::Number reader, const std::string& name,
 
 void RenderedLists::forget(const std::string& name) {
     std::erase_if(lists_, [&](const auto& each) {
-        return each.first.second == name && each.second.outdated_since != kNever;
+        return each.first.second == name &&
+               std::min(each.second.outdated_since, each.second.behind_since) != kNever;
     });
 }
 
@@ -129,6 +136,26 @@ std::vector<Testimony> RenderedLists::testimonies() const {
                        .is_insistent = true});
     }
     return all;
+}
+
+void RenderedLists::add_conditions(Instant now, const std::string& overlay,
+                                   std::vector<control::Condition>& found) const {
+    std::map<std::string, std::vector<std::string>> renderers_by_service;
+    for (const auto& [key, watched] : lists_) {
+        if (watched.behind_since != kNever && now >= watched.behind_since + kReloadTime)
+            renderers_by_service[key.second].push_back(watched.confirmed.who);
+    }
+    for (const auto& [name, renderers] : renderers_by_service) {
+        found.push_back(
+            {control::ConditionKind::renderer_behind,
+             {overlay, name},
+             fmt::format("the renderer '{}' is not connected, and its files may still name a "
+                         "removed instance of {}",
+                         fmt::join(renderers, "', '"), name),
+             fmt::format("start the renderer; if it is no longer used, run on its host: grapevine "
+                         "dismiss {}",
+                         shell_word("condition:renderer_behind:" + name))});
+    }
 }
 
 std::vector<RenderedList> RenderedLists::stored() const {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "control/conditions.hpp"
 #include "service/notes.hpp"
 #include "service/overlay_time.hpp"
 #include "service/reader_book.hpp"
@@ -21,6 +22,9 @@ namespace grapevine::service {
 /// renderer that has ended, refuses a list or fails to reload confirms none. Its lists are stored,
 /// and stay until it returns or a person dismisses them. Templates that read all services are not
 /// watched.
+///
+/// While the files still name a present instance, only some requests fail. That is a warning, and
+/// only for a renderer that is disconnected: a connected one reports its own failures.
 class RenderedLists {
 public:
     /// A renderer that is connected has this time for a change. The default pace needs 6 s.
@@ -36,10 +40,12 @@ public:
     /// See control::ServiceReaders.
     void has_list(ReaderBook::Number reader, const std::string& name, std::uint64_t index,
                   const std::string& refusal);
-    /// Forgets the lists of this service that it testifies about.
+    /// Forgets the lists of this service that it testifies or warns about.
     void forget(const std::string& name);
 
     [[nodiscard]] std::vector<Testimony> testimonies() const;
+    void add_conditions(Instant now, const std::string& overlay,
+                        std::vector<control::Condition>& found) const;
     [[nodiscard]] std::vector<RenderedList> stored() const;
 
 private:
@@ -54,6 +60,8 @@ private:
         Instant asked_at{};
         std::uint64_t refused_index = 0;  ///< 0: its last answer was no refusal.
         Instant outdated_since = kNever;
+        /// Since when the renderer is disconnected, and its list has an instance that is gone.
+        Instant behind_since = kNever;
     };
 
     [[nodiscard]] Marks marks_of(const std::string& name) const;

@@ -214,7 +214,48 @@ struct RenderedTest : ::testing::Test, offer_testing::Reader {
         report(old_host, {}, Status::critical);
     }
     [[nodiscard]] bool testifies() const { return !lists->testimonies().empty(); }
+    [[nodiscard]] bool warns() const {
+        std::vector<control::Condition> found;
+        lists->add_conditions(now, "prod", found);
+        return !found.empty();
+    }
 };
+
+TEST_F(RenderedTest, one_that_stays_away_and_has_missed_a_removal_is_a_warning) {
+    add({3});
+    pass(1s);
+    is_connected = false;
+    add({4});
+    pass(1min);
+    EXPECT_FALSE(warns());
+    report(3, {}, Status::critical);
+    pass(RenderedLists::kReloadTime - 1s);
+    EXPECT_FALSE(warns());
+    pass(1s);
+    EXPECT_TRUE(warns());
+    EXPECT_FALSE(testifies());
+    is_connected = true;
+    pass(1s);
+    EXPECT_FALSE(warns());
+}
+
+TEST_F(RenderedTest, the_warning_ends_when_it_is_dismissed_or_becomes_the_error) {
+    add({3});
+    pass(1s);
+    is_connected = false;
+    report(3, {}, Status::critical);
+    pass(1min);
+    const std::vector<RenderedList> stored = lists->stored();
+    lists->forget("web");
+    EXPECT_FALSE(warns());
+    lists.emplace(catalogue, time, stored);
+    pass(1min);
+    ASSERT_TRUE(warns());
+    replace(2, 4);
+    pass(1s);
+    EXPECT_FALSE(warns());
+    EXPECT_TRUE(testifies());
+}
 
 TEST_F(RenderedTest, one_that_has_ended_testifies_when_its_last_instance_goes) {
     replace(2, 3);
