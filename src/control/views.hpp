@@ -31,6 +31,8 @@ struct MemberView {
     std::optional<std::int64_t> rtt_us{};
     bool is_rtt_measured = false;
     std::string role{};  ///< Empty unless an operator has admitted it.
+    /// The member has left because its daemon stopped, and has announced no lasting absence.
+    bool may_be_restarting = false;
 };
 
 /// The round trip between two members, as far as it is known here.

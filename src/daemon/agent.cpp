@@ -510,7 +510,7 @@ private:
         if (api_) api_->close_streams();
         stop_timer_.emplace(loop_, [this] { loop_.stop(); });
         stop_timer_->arm(loop_.now() + kStopMax);
-        host_.stop([this] {
+        host_.stop(ending_, [this] {
             // The last answers may not be written yet. A client that keeps its connection open
             // after its answer must not delay the restart.
             stop_timer_->arm(loop_.now() + runtime::HttpServer::kStopGrace);

@@ -149,11 +149,11 @@ void Overlay::resolved(Instant now, const std::string& name,
     finish(now);
 }
 
-void Overlay::leave(Instant now) {
+void Overlay::leave(Instant now, wire::Absence absence) {
     if (announcer_) announcer_->silence();
     // A member that stops soon after it has met others must find them at its next start.
     cache_peers();
-    node(now)->leave(now);
+    node(now)->leave(now, absence);
 }
 
 void Overlay::join(Instant now, const std::vector<std::string>& seeds) {

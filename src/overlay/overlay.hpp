@@ -207,7 +207,7 @@ public:
     protocol::Input<protocol::Node, Overlay> node(Instant now) { return {node_, *this, now}; }
     /// One input to the gates: `overlay.gates(now)->take_rulings(now, rulings)`.
     protocol::Input<Gates, Overlay> gates(Instant now) { return {gates_, *this, now}; }
-    void leave(Instant now);
+    void leave(Instant now, wire::Absence absence = wire::Absence::brief);
     void join(Instant now, const std::vector<std::string>& seeds);
     /// See discovery::Seeds::replace_listed.
     void replace_listed_seeds(Instant now, const std::vector<std::string>& seeds);

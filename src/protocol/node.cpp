@@ -292,13 +292,13 @@ void Node::expel(Instant now, MemberId member) {
     finish(now);
 }
 
-void Node::leave(Instant now) {
+void Node::leave(Instant now, wire::Absence absence) {
     state_.send_batch();
     events_.push_gathered();
     settle(now);
     close_stream(now);
     has_left_ = true;
-    membership_.leave(now);
+    membership_.leave(now, absence);
     std::vector<MemberId> peers = zones_.pick(random_, kFarewellsMax);
     // The only member of a zone has nobody there who would pass it on.
     if (peers.empty()) peers = membership_.pick(random_, kFarewellsMax);

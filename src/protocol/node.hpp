@@ -187,7 +187,7 @@ public:
     /// Writes one of the daemon's own keys into our record (state/reserved_keys.hpp).
     void set_reserved(Instant now, std::string_view key, std::string_view value);
     Outcome<void> forget(Instant now, MemberId member);
-    void leave(Instant now);
+    void leave(Instant now, wire::Absence absence = wire::Absence::brief);
     /// The civil time at `now`, in microseconds since 1970. Needed before any use of the shared
     /// map. For traces, others estimate our clock without it. It causes no action, but a
     /// step of the clock moves the deadline.

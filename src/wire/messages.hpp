@@ -35,6 +35,12 @@ struct Label {
     friend auto operator<=>(const Label&, const Label&) = default;
 };
 
+/// How long a member that leaves expects to stay away.
+enum class Absence : std::uint8_t {
+    brief,    ///< Only its daemon stops, which is usually a restart.
+    lasting,  ///< Its machine shuts down, or it leaves the overlay on purpose.
+};
+
 /// A member's description of itself, signed with its own key, from which `member` is derived. So
 /// nobody else can make one. Immutable and shared, because a table holds 10,000 members.
 struct MemberRecord {

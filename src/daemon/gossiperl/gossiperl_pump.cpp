@@ -251,7 +251,7 @@ void GossiperlPump::set_bridge(const ClientDoor* door) {
     overlay_->set_bridge(door->port().sessions().event_types());
 }
 
-void GossiperlPump::leave(std::function<void()> done) {
+void GossiperlPump::leave(wire::Absence /*absence*/, std::function<void()> done) {
     overlay_->leave(loop_.now(), runtime::wall_now());
     drain();
     done();

@@ -34,7 +34,7 @@ public:
     [[nodiscard]] Outcome<control::gossiperl::StatisticsView> statistics(
         const std::string& window) const override;
     void change(const control::OverlaySpec& before, const control::OverlaySpec& after) override;
-    void leave(std::function<void()> done) override;
+    void leave(wire::Absence absence, std::function<void()> done) override;
     [[nodiscard]] const Endpoint& bound() const override;
     [[nodiscard]] control::gossiperl::Settings gossiperl_settings() const override;
     [[nodiscard]] std::vector<control::gossiperl::MemberView> gossiperl_members() const override;

@@ -74,7 +74,7 @@ public:
     [[nodiscard]] Outcome<std::string> served_overlay(std::string_view table,
                                                       const std::string& configured) const;
     /// Leaves every overlay, then calls `done`. Bounded as `OverlayPump::leave` is.
-    void stop(std::function<void()> done);
+    void stop(service::Ending ending, std::function<void()> done);
 
     /// A configuration that was read again.
     struct NextConfig {

@@ -649,22 +649,23 @@ void Host::announce_restart(service::Ending ending) {
     }
 }
 
-void Host::stop(std::function<void()> done) {
+void Host::stop(service::Ending ending, std::function<void()> done) {
+    const Farewell farewell = ending == service::Ending::daemon ? Farewell::brief : Farewell::yes;
     overlays_.stop();
     const auto missing = std::make_shared<std::size_t>(overlays_.size() + 1);
     const auto one_is_done = [missing, done = std::move(done)] {
         if (--*missing == 0) done();
     };
     for (const auto& [name, entry] : overlays_) {
-        const bool is_taken = turns_.run(name, [this, name, one_is_done](const Turns::Done& ended) {
+        const auto close = [this, name, farewell, one_is_done](const Turns::Done& ended) {
             const auto end = [one_is_done, ended] {
                 ended();
                 one_is_done();
             };
             if (!overlays_.contains(name)) return end();
-            launcher_.close(name, Farewell::yes, end);
-        });
-        if (!is_taken) one_is_done();
+            launcher_.close(name, farewell, end);
+        };
+        if (!turns_.run(name, close)) one_is_done();
     }
     one_is_done();
 }

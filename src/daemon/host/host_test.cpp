@@ -144,7 +144,7 @@ TEST_F(HostTest, an_overlay_that_is_opened_again_during_the_end_is_opened_once) 
     std::optional<Outcome<control::OverlayView>> changed;
     host_.change_overlay(change, [&](const auto& view) { changed = view; });
     bool has_stopped = false;
-    host_.stop([&] { has_stopped = true; });
+    host_.stop(service::Ending::daemon, [&] { has_stopped = true; });
     until([&] { return changed && has_stopped; });
     EXPECT_TRUE(*changed);
 }

@@ -576,7 +576,8 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
             });
         };
         if (farewell != Farewell::no) {
-            pump->leave(finish);
+            pump->leave(farewell == Farewell::brief ? wire::Absence::brief : wire::Absence::lasting,
+                        finish);
         } else {
             pump->close_stream();
             finish();

@@ -37,8 +37,8 @@ namespace grapevine::daemon {
 class OverlayLauncher {
 public:
     using Shown = control::Reply<control::OverlayView>;
-    /// `for_good`: the other members also retire this host.
-    enum class Farewell : std::uint8_t { yes, no, for_good };
+    /// `brief`: only the daemon stops. `for_good`: the other members also retire this host.
+    enum class Farewell : std::uint8_t { yes, no, brief, for_good };
     /// What the disk has of one overlay.
     struct Stored {
         storage::OverlayImage image;

@@ -22,6 +22,7 @@
 #include "service/publication.hpp"
 #include "sql/snapshot.hpp"
 #include "storage/batch.hpp"
+#include "wire/messages.hpp"
 
 namespace grapevine::daemon {
 
@@ -69,7 +70,7 @@ public:
     }
     /// Announces that this member leaves, and calls `done` when others have had time to learn it.
     /// Takes kHandOverMax for events that are under way, and then kFarewellMax, at most.
-    virtual void leave(std::function<void()> done) = 0;
+    virtual void leave(wire::Absence absence, std::function<void()> done) = 0;
     static constexpr Duration kHandOverMax = std::chrono::seconds(2);
     static constexpr Duration kFarewellMax = std::chrono::seconds(1);
     [[nodiscard]] virtual const Endpoint& bound() const = 0;

@@ -217,7 +217,7 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
     drain();
 }
 
-void Pump::leave(std::function<void()> done) {
+void Pump::leave(wire::Absence absence, std::function<void()> done) {
     parts_->events.leave_clients();
     const auto hand_over = [this] {
         const Instant now = loop_.now();
@@ -230,8 +230,8 @@ void Pump::leave(std::function<void()> done) {
                overlay_->node().membership().peer_count() == 0;
     };
     wait_until(hand_over, loop_.now() + kHandOverMax,
-               [this, is_told, done = std::move(done)]() mutable {
-                   overlay_->leave(loop_.now());
+               [this, absence, is_told, done = std::move(done)]() mutable {
+                   overlay_->leave(loop_.now(), absence);
                    drain();
                    wait_until(is_told, loop_.now() + kFarewellMax, std::move(done));
                });

@@ -8,6 +8,7 @@
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
 #include "protocol/records/reserved_keys.hpp"
+#include "wire/native/extensions.hpp"
 
 namespace grapevine::daemon {
 
@@ -83,6 +84,8 @@ control::MemberView view_of(const overlay::Overlay& overlay, const protocol::Mem
     view.is_self = record.member == self;
     if (const auto granted = overlay.ledger().verdict(record)) view.role = granted->role;
     if (view.is_self) return view;
+    view.may_be_restarting =
+        record.leaving && wire::native::absence_of(record) == wire::Absence::brief;
     view.path = view_of(node.paths().of(now, record.member).path);
     const auto trip = node.coordinates().between(self, record.member);
     if (const auto away = trip.measured ? trip.measured : trip.estimate) {

@@ -11,6 +11,7 @@
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
 #include "wire/limits.hpp"
+#include "wire/native/extensions.hpp"
 
 namespace grapevine::protocol {
 
@@ -314,12 +315,13 @@ void Membership::raise_above(Instant now, Incarnation incarnation) {
     if (!is_leaving_ && has_room) raise_own(now, incarnation, *self_record());
 }
 
-void Membership::leave(Instant now) {
+void Membership::leave(Instant now, wire::Absence absence) {
     if (is_leaving_) return;
     is_leaving_ = true;
     // The same incarnation is enough: left has the highest rank of all statuses.
     wire::MemberRecord goodbye = *self_record();
     goodbye.leaving = true;
+    wire::native::append_absence(goodbye.extensions, absence);
     goodbye.signature = {};
     const Position position = *members_.find(self_);
     const Incarnation incarnation = goodbye.incarnation;

@@ -221,7 +221,7 @@ public:
     /// Raises our incarnation above this one and its own. Does nothing after `leave`.
     void raise_above(Instant now, Incarnation incarnation);
     /// Spreads our record with `leaving` set, at once. Afterwards, we refute nothing.
-    void leave(Instant now);
+    void leave(Instant now, wire::Absence absence = wire::Absence::brief);
     /// Removes a dead or left member from the view here (the node spreads nothing: the certificate
     /// stays valid, so old news does not add it again). False if unknown or alive.
     bool forget(Instant now, MemberId member);

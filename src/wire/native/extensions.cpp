@@ -24,29 +24,29 @@ void append_mark(Bytes& extensions, Extension kind, std::uint32_t mark) {
     writer.integer(mark);
 }
 
-/// Empty if the record has none.
-ByteView extension_of(const MemberRecord& record, Extension wanted) {
+std::optional<ByteView> extension_of(const MemberRecord& record, Extension wanted) {
     Reader reader(record.extensions);
     while (!reader.at_end()) {
         const auto type = reader.integer<std::uint8_t>("extension.type");
         const auto size = reader.integer<std::uint8_t>("extension.size");
-        if (!type || !size) return {};
+        if (!type || !size) return std::nullopt;
         const auto body = reader.bytes(*size, "extension");
-        if (!body) return {};
+        if (!body) return std::nullopt;
         if (*type == static_cast<std::uint8_t>(wanted)) return *body;
     }
-    return {};
+    return std::nullopt;
 }
 
 std::optional<std::uint32_t> mark_of(const MemberRecord& record, Extension kind) {
-    const auto mark = Reader(extension_of(record, kind)).integer<std::uint32_t>("mark");
+    const ByteView body = extension_of(record, kind).value_or(ByteView());
+    const auto mark = Reader(body).integer<std::uint32_t>("mark");
     return mark ? std::optional(*mark) : std::nullopt;
 }
 
 }  // namespace
 
 std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record) {
-    const ByteView body = extension_of(record, Extension::boot_key);
+    const ByteView body = extension_of(record, Extension::boot_key).value_or(ByteView());
     BootKeyBytes key{};
     if (body.size() != key.size()) return std::nullopt;
     std::ranges::copy(body, key.begin());
@@ -67,6 +67,17 @@ void append_settings_mark(Bytes& extensions, std::uint32_t mark) {
 
 std::optional<std::uint32_t> settings_mark_of(const MemberRecord& record) {
     return mark_of(record, Extension::settings);
+}
+
+void append_absence(Bytes& extensions, Absence absence) {
+    if (absence == Absence::brief) return;
+    Writer writer(extensions);
+    writer.integer(static_cast<std::uint8_t>(Extension::absence));
+    writer.integer(std::uint8_t{0});
+}
+
+Absence absence_of(const MemberRecord& record) {
+    return extension_of(record, Extension::absence) ? Absence::lasting : Absence::brief;
 }
 
 }  // namespace grapevine::wire::native

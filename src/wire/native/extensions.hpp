@@ -15,6 +15,7 @@ enum class Extension : std::uint8_t {
     boot_key = 1,   ///< The public half of the key pair of this boot: X25519, 32 bytes.
     operators = 2,  ///< The member knows admission, and names the operators with this mark.
     settings = 3,   ///< A hash of the settings that must be equal on all members.
+    absence = 4,    ///< Only in a farewell, and without content: the member stays away for long.
 };
 
 using BootKeyBytes = std::array<std::uint8_t, 32>;
@@ -30,5 +31,9 @@ std::optional<std::uint32_t> operators_mark_of(const MemberRecord& record);
 
 void append_settings_mark(Bytes& extensions, std::uint32_t mark);
 std::optional<std::uint32_t> settings_mark_of(const MemberRecord& record);
+
+void append_absence(Bytes& extensions, Absence absence);
+/// For a record with `leaving`. Releases up to 0.6.0 announce no long absence.
+Absence absence_of(const MemberRecord& record);
 
 }  // namespace grapevine::wire::native

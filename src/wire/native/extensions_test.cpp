@@ -33,6 +33,17 @@ TEST(Extensions, a_boot_key_is_found_before_and_behind_what_is_not_known) {
     EXPECT_EQ(boot_key_of(with(joined(key, {9, 2, 1, 1}))), some_key());
 }
 
+TEST(Extensions, a_lasting_absence_fits_beside_all_other_items) {
+    Bytes all = encode_boot_key({});
+    append_operators_mark(all, 1);
+    append_settings_mark(all, 2);
+    append_absence(all, Absence::brief);
+    EXPECT_EQ(absence_of(with(all)), Absence::brief);
+    append_absence(all, Absence::lasting);
+    EXPECT_EQ(absence_of(with(all)), Absence::lasting);
+    EXPECT_LE(all.size(), kRecordExtensionBytesMax);
+}
+
 TEST(Extensions, what_cannot_be_read_announces_nothing) {
     const Bytes key = encode_boot_key(some_key());
     EXPECT_FALSE(boot_key_of(with({})));

@@ -249,6 +249,7 @@ export interface components {
             is_self: boolean;
             role?: string;
             is_refused?: boolean;
+            may_be_restarting?: boolean;
             path?: "unknown" | "both" | "in only" | "out only" | "relayed" | "none";
             rtt_us?: number;
             is_rtt_measured?: boolean;
