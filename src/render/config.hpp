@@ -40,6 +40,7 @@ struct Selection {
     bool is_grouped = false;         ///< One entry for each service, with its `instances`.
     std::optional<Choice> choice{};  ///< Absent: the list that all hosts agree on.
     bool is_due_only = false;        ///< Only the problems that somebody should be told of.
+    Duration grace{};                ///< How long a member stays whose daemon has stopped.
 };
 using Selections = std::vector<Selection>;
 

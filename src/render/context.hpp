@@ -6,6 +6,7 @@
 #include <string>
 
 #include "render/reports.hpp"
+#include "render/stopped_members.hpp"
 #include "render/view.hpp"
 
 namespace grapevine::render {
@@ -32,6 +33,7 @@ struct Context {
     Reports reports{system, options.reporter, options.bad_files};
     Moment moment;
     View view;
+    StoppedMembers stopped;
     /// New work may begin: the view is complete and settled, and the renderer is not ending.
     bool may_begin = false;
     /// In this call of `advance`. Files are written within it, and signals wait for its end.

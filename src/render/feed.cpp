@@ -37,6 +37,7 @@ void Feed::want(const Selections& reads) {
         if (!read.numbers.empty()) want_keys(numbers_prefix(read.numbers));
         wants_only_choices_ &= read.choice && read.records.empty();
         wants_records_ |= !read.records.empty();
+        context_.stopped.want(read.grace);
     }
     wants_problems_ |= reads_problems(reads);
 }
@@ -66,6 +67,7 @@ void Feed::open() {
 
 void Feed::begin_reading() {
     expects_others_ |= context_.view.count(Kind::members) > 1;
+    context_.stopped.note_reading(context_.view, context_.moment.now);
     context_.view = {};
     problems_ = {};
     choices_.reset();
@@ -276,6 +278,7 @@ std::vector<Change> Feed::advance() {
     if (wants_problems_ && stage_ == Stage::settled) problems_.advance(context_);
     if (stage_ == Stage::settled) choices_.advance(context_);
     std::vector<Change> changes = context_.view.take_changes();
+    context_.stopped.advance(context_.view, moment, changes);
     if (context_.view.lost_count() > lost_before) lost_at_ = moment.now;
     if (stage_ == Stage::settled) return changes;
     if (stage_ != Stage::settling) return {};

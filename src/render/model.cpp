@@ -44,7 +44,8 @@ Outcome<void> add_numbers(Context& context, const Selection& read, json::array& 
     for (const json::value& row : list) ids.insert(host_id_of(read.kind, row));
     Claims claims = GV_TRY(claims_for(context, read.numbers, ids));
     for (auto& [id, claim] : claims) {
-        if (read.kind != Kind::members || !context.view.find(read.kind, id).is_null()) continue;
+        const bool is_known = ids.contains(id) || !context.view.find(read.kind, id).is_null();
+        if (read.kind != Kind::members || is_known) continue;
         json::object& member = claim.member.get_object();
         member["status"] = "dead";
         member["is_alive"] = false;
@@ -141,6 +142,15 @@ json::array arranged(const Selection& read, json::array list, json::object& slot
     return read.is_grouped ? by_service(std::move(list)) : list;
 }
 
+Outcome<View::Rows> candidates_of(const Context& context, const Selection& read,
+                                  const std::string& prefix) {
+    if (read.choice) return context.view.rows_of(*read.choice);
+    if (read.is_due_only) return context.view.due().rows();
+    if (read.kind == Kind::members)
+        return context.stopped.rows(context.view, read.grace, context.moment.now);
+    return context.view.rows(read.kind, prefix);
+}
+
 Outcome<json::array> list_of(Context& context, const Selection& read, const Faults& left_out,
                              Losses losses) {
     if (read.kind == Kind::problems) GV_TRY_VOID(Outcome<void>(context.view.problems_known()));
@@ -148,9 +158,7 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
     if (read.kind == Kind::service) prefix = prefix == "*" ? std::string() : prefix + '/';
     json::array list;
     std::size_t minimum = read.minimum;
-    const View::Rows rows = read.choice        ? GV_TRY(context.view.rows_of(*read.choice))
-                            : read.is_due_only ? context.view.due().rows()
-                                               : context.view.rows(read.kind, prefix);
+    const View::Rows rows = GV_TRY(candidates_of(context, read, prefix));
     const bool keeps_lost = losses == Losses::hidden && read.kind == Kind::service &&
                             !read.choice && context.view.is_isolated();
     for (const json::value* row : rows) {

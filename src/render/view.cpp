@@ -95,6 +95,8 @@ void View::put_member(const json::value& member) {
     row["labels"] = sorted_by_key(table_at(member, "labels"));
     const std::string id = string_at(member, "id");
     if (row["is_self"] == true) self_id_ = id;
+    restarting_.erase(id);
+    if (value_at(member, "may_be_restarting") == true) restarting_.insert(id);
     const bool was_alive = is_alive(id);
     set(Kind::members, id, std::move(row));
     if (lives == was_alive) return;
@@ -241,6 +243,7 @@ void View::apply(const Item& item) {
         const std::string id = string_at(value_at(data, "member"), "id");
         set(Kind::members, id, {});
         records_.get_object().erase(id);
+        restarting_.erase(id);
     } else if (item.kind == "member") {
         put_member(value_at(data, "member"));
     } else if (item.kind == "members") {

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -79,6 +80,10 @@ public:
     [[nodiscard]] const std::string& self_id() const { return self_id_; }
     [[nodiscard]] const json::value& self() const { return find(Kind::members, self_id_); }
     [[nodiscard]] bool is_alive(const std::string& member_id) const;
+    /// Whether the member has left only because its daemon stopped.
+    [[nodiscard]] bool may_be_restarting(const std::string& member_id) const {
+        return restarting_.contains(member_id);
+    }
 
 private:
     using Table = std::map<std::string, json::value>;
@@ -89,6 +94,7 @@ private:
 
     std::array<Table, 4> tables_;
     Table lost_;
+    std::set<std::string> restarting_;
     std::map<Choice, Outcome<Table>> choices_;
     Outcome<void> problems_known_ =
         refuse(Refusal::Code::busy, "the problems are not read yet", "");

@@ -349,3 +349,37 @@ class Templates(RenderTest):
             answer = self.one.ask_overlay("PUT", "/conditions",
                                           {"reporter": "r", "conditions": conditions})
             self.assertEqual(answer.status // 100, 2 if is_taken else 4, answer.text)
+
+
+class Restarts(RenderTest):
+    def test_a_grace_keeps_a_member_only_while_its_daemon_may_be_restarting(self):
+        def template(name, more):
+            return (f'[template.{name}]\ntarget = "{name}"\nformat = "words"\n{QUICK}'
+                    f'read.m = {{ members = true, hosts = ["name=x*"], minimum = 0{more} }}\n'
+                    'text = "[{{#m}}{{name}} {{/m}}]"\n')
+
+        stops, shuts_down, leaves, retires = (
+            self.enterContext(self.agent(f"x{number}", *self.seed)) for number in range(1, 5))
+        render = self.renderer(template("plain", "") + template("kept", ', grace = "1h"')).start()
+        render.expect("kept", "[x1 x2 x3 x4 ]")
+        stops.stop()
+        render.expect("plain", "[x2 x3 x4 ]")
+        os.kill(shuts_down.pid, signal.SIGPWR)
+        render.wait(lambda: "the machine shuts down" in shuts_down.log())
+        shuts_down.stop()
+        leaves.ok("leave")
+        retires.ok("retire", "--self")
+        render.expect("kept", "[x1 ]")
+        self.one.ok("retire", "x1")
+        render.expect("kept", "[]")
+
+    def test_the_check_warns_of_commands_that_cannot_run(self):
+        render = self.renderer(of_key("k") + 'reload = ["./reload.sh"]\ncheck = ["bare-name"]\n'
+                               '[handler.h]\nquery = "q"\ncommand = ["./handle.sh"]\n')
+        render.write("handle.sh", "")
+        said = render.run("--check")
+        self.assertIn(f"{render.folder}/reload.sh, which is missing", said)
+        self.assertIn("handle.sh, which is not executable", said)
+        for name in ("reload.sh", "handle.sh"):
+            render.write(name, "").chmod(0o700)
+        self.assertEqual(render.run("--check"), "the configuration is valid\n")

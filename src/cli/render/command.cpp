@@ -97,6 +97,9 @@ struct Render : OverlayCommand {
                 problems.push_back(checked.error());
             }
         }
+        // No error, because a later step of the installation may bring the script.
+        for (const std::string& missing : missing_commands(read.config))
+            console.err << fmt::format("warning: {}\n", safe_text(missing));
         GV_TRY_VOID(fail_with(problems));
         console.out << "the configuration is valid\n";
         return {};

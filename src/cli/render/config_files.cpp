@@ -1,6 +1,7 @@
 #include "cli/render/config_files.hpp"
 
 #include <cassert>
+#include <cerrno>
 #include <cstdlib>
 #include <fmt/core.h>
 #include <list>
@@ -134,6 +135,8 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
                         "add choose = true");
         }
     }
+    if (read.kind != Kind::members) from.forbid({"grace"}, "is only for members");
+    read.grace = from.duration("grace", {});
     read.records = from.texts("records");
     read.numbers = from.name("numbers");
     static constexpr std::string_view kGroupings[] = {"service"};
@@ -546,6 +549,33 @@ Outcome<void> check_not_empty(const std::string& path, std::string_view text) {
     if (!trim(text, kBlanksAndLineEnds).empty()) return {};
     return refuse(Refusal::Code::invalid, fmt::format("the template {} is empty", path),
                   "write it again; for an empty target, give text = \"\" instead of a source");
+}
+
+std::vector<std::string> missing_commands(const render::Config& config) {
+    std::vector<std::string> missing;
+    const auto check = [&](std::string_view kind, const std::string& name,
+                           const std::string& folder, const render::Texts& arguments) {
+        // A bare name is looked up in the PATH of the renderer, which can differ from ours.
+        if (arguments.empty() || !arguments.front().contains('/')) return;
+        const std::string path = (fs::path(folder) / arguments.front()).lexically_normal();
+        struct stat file{};
+        const bool is_found = ::stat(path.c_str(), &file) == 0;
+        // The renderer may have more rights than we have.
+        if (!is_found && errno != ENOENT && errno != ENOTDIR) return;
+        if (is_found && S_ISREG(file.st_mode) && (file.st_mode & 0111U) != 0) return;
+        missing.push_back(fmt::format("the {} '{}' runs {}, which {}", kind, name, path,
+                                      is_found ? "is not executable; correct it with chmod"
+                                               : "is missing; install it there"));
+    };
+    for (const render::GroupSpec& group : config.groups) {
+        check("template", group.name, group.reload.folder, group.reload.arguments);
+        for (const render::TemplateSpec& spec : group.templates)
+            check("template", group.name, group.reload.folder, spec.check);
+    }
+    for (const HandlerSpec& spec : config.handlers)
+        check("handler", spec.name, spec.command.folder, spec.command.arguments);
+    missing.erase(std::ranges::unique(missing).begin(), missing.end());
+    return missing;
 }
 
 std::optional<boost::json::object> environment_of(const render::Texts& names) {
