@@ -71,6 +71,8 @@ public:
     [[nodiscard]] Logins& logins() { return logins_; }
     [[nodiscard]] AuditLog& audit() { return *audit_; }
     [[nodiscard]] control::LongTasks& long_tasks() { return long_tasks_; }
+    /// For the round trips of sessions. No request waits behind these.
+    [[nodiscard]] control::LongTasks& distance_tasks() { return distance_tasks_; }
     /// Answers the call with a LongList.
     void reply_list(const CallPointer& call, std::string head, const std::string& tail,
                     LongList::Fill fill);
@@ -111,6 +113,7 @@ private:
     Instant now_{};
     bool is_closing_ = false;
     control::LongTasks long_tasks_{options_.defer, kLongAnswersMax};
+    control::LongTasks distance_tasks_{options_.defer, 1};
 };
 
 }  // namespace grapevine::api

@@ -71,9 +71,11 @@ boost::json::object instances_item_schema(Schemas& schemas) {
 }
 
 SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control::Services> services,
-                             Session& session, std::string part, Wanted wanted)
+                             control::LongTasks& distance_tasks, Session& session, std::string part,
+                             Wanted wanted)
     : control_(control),
       services_(std::move(services)),
+      distance_tasks_(distance_tasks),
       overlay_(session.overlay()),
       part_(std::move(part)),
       wanted_(std::move(wanted)),
@@ -249,6 +251,7 @@ void SessionLookup::ask_for_distances() {
 }
 
 void SessionLookup::take_distances(const std::vector<control::MemberView>& members) {
+    const bool has_task = !shifted_.empty();
     for (const control::MemberView& member : members) {
         const auto host = hosts_.find(control::id_text(member.id));
         if (host == hosts_.end() || !member.rtt_us) continue;
@@ -259,9 +262,33 @@ void SessionLookup::take_distances(const std::vector<control::MemberView>& membe
         if (sent_us && std::abs(*member.rtt_us - *sent_us) <= std::max(*sent_us / 4, kNoiseUs))
             continue;
         sent_us = member.rtt_us;
-        moved_.insert(host->first);
+        shifted_.insert(host->first);
     }
+    if (has_task || shifted_.empty()) return;
+    using Progress = control::LongTasks::Progress;
+    distance_tasks_.run(
+        [weak = weak_from_this(), is_first = true]() mutable -> Outcome<Progress> {
+            // The first step runs at once, and the answers for all sessions can arrive in one turn.
+            if (std::exchange(is_first, false)) return Progress::more;
+            const auto self = weak.lock();
+            return self ? self->send_distances() : Progress::done;
+        },
+        [](const Outcome<void>& /*fails only when the daemon ends*/) {});
+}
+
+control::LongTasks::Progress SessionLookup::send_distances() {
+    constexpr std::size_t kInstancesPerStep = 128;  // They take half a millisecond to encode.
+    for (std::size_t count = 0; count < kInstancesPerStep && !shifted_.empty();) {
+        auto id = shifted_.extract(shifted_.begin());
+        const auto host = hosts_.find(id.value());
+        if (host == hosts_.end()) continue;
+        count += host->second.instances;
+        moved_.insert(std::move(id));
+    }
+    using enum control::LongTasks::Progress;
+    const auto progress = shifted_.empty() ? done : more;
     wake_();
+    return progress;
 }
 
 }  // namespace grapevine::api

@@ -12,6 +12,7 @@
 #include "api/json/schema.hpp"
 #include "api/sessions/session.hpp"
 #include "control/choice/choice.hpp"
+#include "control/long_tasks.hpp"
 #include "control/service_list.hpp"
 #include "control/service_readers.hpp"
 
@@ -26,6 +27,9 @@ namespace grapevine::api {
 /// keys must be the same on all hosts. Those that it uses although they are not available are sent
 /// as if they were.
 ///
+/// A new round trip sends all instances of its host again, and all sessions see it at about the
+/// same time. So that happens in steps of `distance_tasks`, between which the thread answers DNS.
+///
 /// Bounds: a pointer to the list that it sent last, and a distance for each host. All lookups share
 /// the comparison of two lists.
 class SessionLookup final : public SessionPart, public std::enable_shared_from_this<SessionLookup> {
@@ -37,7 +41,8 @@ public:
     };
 
     SessionLookup(control::Control& control, std::shared_ptr<control::Services> services,
-                  Session& session, std::string part, Wanted wanted);
+                  control::LongTasks& distance_tasks, Session& session, std::string part,
+                  Wanted wanted);
 
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { ask_for_distances(); }
@@ -69,9 +74,12 @@ private:
     void count_hosts(const control::ServiceList::Difference& difference);
     void ask_for_distances();
     void take_distances(const std::vector<control::MemberView>& members);
+    /// Sends the instances of a few hosts of `shifted_`.
+    control::LongTasks::Progress send_distances();
 
     control::Control& control_;
     std::shared_ptr<control::Services> services_;
+    control::LongTasks& distance_tasks_;
     std::string overlay_;
     std::string part_;
     Wanted wanted_;
@@ -84,7 +92,8 @@ private:
     std::shared_ptr<const control::ServiceList> sent_;
     std::shared_ptr<const control::ServiceList> avoided_;  ///< A part of `sent_`.
     std::map<std::string, Host> hosts_;                    ///< By id.
-    std::set<std::string> moved_;  ///< Of these, the ones with a new distance.
+    std::set<std::string> shifted_;  ///< The hosts whose new distance waits for its step.
+    std::set<std::string> moved_;    ///< The hosts whose new distance the next `read` sends.
     bool is_asking_ = false;
 };
 

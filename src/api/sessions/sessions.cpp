@@ -171,7 +171,8 @@ Outcome<void> put_lookup(Service& service, const Call& call) {
     wanted.who = reader_of(call).value_or("");
     const std::string& name = call.path_value("part");
     session->put(name, std::make_shared<SessionLookup>(service.control(), std::move(services),
-                                                       *session, name, std::move(wanted)));
+                                                       service.distance_tasks(), *session, name,
+                                                       std::move(wanted)));
     return {};
 }
 
