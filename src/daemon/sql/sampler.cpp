@@ -5,6 +5,7 @@
 
 #include "base/error.hpp"
 #include "daemon/limits.hpp"
+#include "daemon/sql/disk_gauge.hpp"
 #include "runtime/host_gauges.hpp"
 #include "runtime/log.hpp"
 #include "runtime/process/process_output.hpp"
@@ -14,7 +15,7 @@
 namespace grapevine::daemon {
 namespace {
 
-Outcome<double> measure(const Sample& sample, Duration time_max,
+Outcome<double> measure(const Sample& sample, DiskGauge& disks, Duration time_max,
                         const std::atomic<bool>& is_ending) {
     switch (sample.what) {
         case Sample::What::load:
@@ -22,7 +23,7 @@ Outcome<double> measure(const Sample& sample, Duration time_max,
         case Sample::What::memory:
             return runtime::memory_in_use();
         case Sample::What::disk:
-            return runtime::free_bytes(sample.path);
+            return disks.free_bytes(sample.path, time_max, is_ending);
         case Sample::What::exec:
             break;
     }
@@ -77,7 +78,7 @@ struct Sampler::Bench {
         for (Task::Item& item : task.items) {
             if (is_ending) return;
             ++counted.taken;
-            const auto value = measure(item.sample, task.rules.timeout, is_ending);
+            const auto value = measure(item.sample, disks, task.rules.timeout, is_ending);
             if (is_ending) return;
             report(task, item, item.last_error, value ? std::string() : describe(value.error()));
             if (!value) {
@@ -131,6 +132,7 @@ struct Sampler::Bench {
     runtime::Loop& home;
     const std::atomic<bool>& is_ending;
     runtime::Loop loop;
+    DiskGauge disks{runtime::free_bytes};
     std::map<std::string, Task> tasks;
 };
 
