@@ -318,6 +318,17 @@ TEST_F(Admitting, a_sponsor_needs_both_clocks_in_the_period) {
     EXPECT_EQ(batch.durability, storage::Durability::flush);
 }
 
+TEST_F(Admitting, another_member_misses_a_sponsor_only_for_a_ticket_that_could_work) {
+    const auto other = crypto::Identity::from_seed(key(3));
+    Sponsor bystander(ledger, other, {});
+    EXPECT_EQ(bystander.countersign(claim(1), in_time, batch).error(), Reason::no_sponsor);
+    EXPECT_EQ(bystander.countersign(claim(1), {500'000, 500'000}, batch).error(), Reason::expired);
+    EXPECT_EQ(bystander.countersign(claim(1), {450'000, 450'000, true}, batch).error(),
+              Reason::name_taken);
+    ledger.take(sponsor.countersign(claim(2, 1), in_time, batch).value());
+    EXPECT_EQ(bystander.countersign(claim(1, 1), in_time, batch).error(), Reason::used_up);
+}
+
 TEST_F(Admitting, a_clock_that_is_set_back_revives_no_ticket) {
     EXPECT_FALSE(sponsor.countersign(claim(1), {500'000, 500'000}, batch));
     EXPECT_EQ(Sponsor(ledger, self, rows_of(batch)).countersign(claim(1), in_time, batch).error(),

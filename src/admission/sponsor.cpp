@@ -49,7 +49,7 @@ std::expected<Pass, Reason> Sponsor::countersign(const Claim& claim, const Situa
     if (ledger_.is_withdrawn(ticket)) return std::unexpected(Reason::voided);
     const auto own = std::ranges::find(ticket.sponsors, self_.public_key());
     if (own == ticket.sponsors.end() || is_evicted(*own))
-        return std::unexpected(Reason::no_sponsor);
+        return std::unexpected(evident_obstacle(claim, situation));
     if (!ledger_.is_operator(ticket.author) || !is_genuine(overlay, claim))
         return std::unexpected(Reason::forged);
     if (!control::fits_pattern(claim.name, ticket.names))
@@ -60,6 +60,24 @@ std::expected<Pass, Reason> Sponsor::countersign(const Claim& claim, const Situa
     return signed_by(self_, overlay,
                      Pass{claim, static_cast<std::uint8_t>(own - ticket.sponsors.begin()),
                           ledger_.eviction_count()});
+}
+
+Reason Sponsor::evident_obstacle(const Claim& claim, const Situation& situation) const {
+    const Ticket& ticket = claim.ticket;
+    if (!control::fits_pattern(claim.name, ticket.names)) return Reason::wrong_name;
+    if (std::min(situation.host_ms, situation.overlay_ms) >= ticket.expires_ms)
+        return Reason::expired;
+    if (passes_of_others(claim) >= ticket.uses) return Reason::used_up;
+    return situation.is_name_taken ? Reason::name_taken : Reason::no_sponsor;
+}
+
+std::uint32_t Sponsor::passes_of_others(const Claim& claim) const {
+    if (GV_MUTANT(forget_uses)) return 0;
+    return static_cast<std::uint32_t>(
+        std::ranges::count_if(ledger_.passes(), [&](const auto& each) {
+            const Claim& held = each.second.pass.claim;
+            return held.ticket.key == claim.ticket.key && held.key != claim.key;
+        }));
 }
 
 std::expected<void, Reason> Sponsor::count_use(const Claim& claim, const Situation& situation,
@@ -82,11 +100,7 @@ std::expected<void, Reason> Sponsor::count_use(const Claim& claim, const Situati
     if (uses.has_expired || later_ms >= ticket.expires_ms) return std::unexpected(Reason::expired);
     if (earlier_ms < ticket.issued_ms - kIssueToleranceMs) return std::unexpected(Reason::early);
     const bool is_repeated = std::ranges::count(uses.hosts, claim.key) > 0;
-    const auto others = std::ranges::count_if(ledger_.passes(), [&](const auto& each) {
-        const Claim& held = each.second.pass.claim;
-        return held.ticket.key == ticket.key && held.key != claim.key && !GV_MUTANT(forget_uses);
-    });
-    if (!is_repeated && std::max(uses.count, static_cast<std::uint32_t>(others)) >= ticket.uses)
+    if (!is_repeated && std::max(uses.count, passes_of_others(claim)) >= ticket.uses)
         return std::unexpected(Reason::used_up);
     if (situation.is_name_taken) return std::unexpected(Reason::name_taken);
     if (is_repeated) return {};

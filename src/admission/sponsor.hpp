@@ -42,6 +42,11 @@ public:
                                                           storage::Batch& batch);
 
 private:
+    /// For a member that is no sponsor of the ticket: why a sponsor would refuse the claim too. The
+    /// lack of a sponsor is the reason only if nothing else is.
+    [[nodiscard]] Reason evident_obstacle(const Claim& claim, const Situation& situation) const;
+    /// The known passes of other hosts from the same ticket.
+    [[nodiscard]] std::uint32_t passes_of_others(const Claim& claim) const;
     [[nodiscard]] std::expected<void, Reason> count_use(const Claim& claim,
                                                         const Situation& situation,
                                                         storage::Batch& batch);
