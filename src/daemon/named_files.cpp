@@ -3,10 +3,13 @@
 #include <filesystem>
 #include <fmt/core.h>
 #include <string>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "daemon/settings/settings_json.hpp"
 #include "daemon/token_store.hpp"
 #include "runtime/files/tls_files.hpp"
+#include "runtime/process/process.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -52,6 +55,31 @@ Outcome<void> check_state_path(std::filesystem::path path) {
                   "choose another path, or move that file away", "state");
 }
 
+/// The socket would be refused in such a folder, but only after root has written files there that
+/// their owner cannot read.
+Outcome<void> check_state_owner(const Config& config) {
+    const std::filesystem::path state = config.state_folder;
+    struct stat folder{};
+    if (::geteuid() != 0 || !config.http.is_socket_required ||
+        std::filesystem::path(config.http.socket).parent_path() != state ||
+        ::stat(state.c_str(), &folder) != 0 || folder.st_uid == 0)
+        return {};
+    const std::string owner = runtime::name_of_user(folder.st_uid);
+    std::string cure = fmt::format("run the daemon as the user {}", owner);
+    if (state == "/var/lib/grapevine" && !is_missing_file("/run/systemd/system")) {
+        cure = "run: systemctl start grapevine";
+    } else if (state == "/var/lib/grapevine") {
+        cure = fmt::format(
+            "run: install -d -o {0} /run/grapevine && runuser -u {0} -- env XDG_CONFIG_HOME=/etc "
+            "XDG_STATE_HOME=/var/lib RUNTIME_DIRECTORY=/run/grapevine grapevine agent",
+            owner);
+    }
+    return refuse(Refusal::Code::forbidden,
+                  fmt::format("the state folder {} belongs to the user {}, and not to root",
+                              state.string(), owner),
+                  "a further daemon needs its own --config and --state; for this one, " + cure);
+}
+
 Outcome<void> check_token_path(const Config& config) {
     const std::filesystem::path file = config.http.token_file;
     const std::filesystem::path state = config.state_folder;
@@ -81,8 +109,8 @@ Outcome<void> check_metrics_token(const Config& config) {
 std::vector<Refusal> check_named_files(const Config& config) {
     std::vector<Refusal> refusals;
     for (const Outcome<void>& checked :
-         {check_state_path(config.state_folder), check_token_path(config),
-          check_metrics_token(config),
+         {check_state_path(config.state_folder), check_state_owner(config),
+          check_token_path(config), check_metrics_token(config),
           check_certificate(config.http.tls_certificate, config.http.tls_key),
           check_old_settings(config.gossiperl)}) {
         if (checked) continue;

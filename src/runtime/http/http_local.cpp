@@ -14,6 +14,7 @@
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/net/stale_socket.hpp"
 #include "runtime/net/tcp.hpp"
+#include "runtime/process/process.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -38,8 +39,13 @@ Outcome<void> check_folder(const fs::path& folder, const std::string& group) {
     constexpr const char* kCure =
         "choose a folder that only the daemon's user can write and all can enter, such as "
         "/run/grapevine (with systemd: RuntimeDirectory=grapevine)";
-    const bool is_trusted = status.st_uid == ::geteuid() || status.st_uid == 0;
-    if (!is_trusted || (status.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
+    if (status.st_uid != ::geteuid() && status.st_uid != 0) {
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("no socket in {}: this folder belongs to the user {}",
+                                  folder.string(), name_of_user(status.st_uid)),
+                      fmt::format("run the daemon as that user, or {}", kCure));
+    }
+    if ((status.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
         return refuse(
             Refusal::Code::invalid,
             fmt::format("no socket in {}: other users can write this folder", folder.string()),

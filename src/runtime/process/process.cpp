@@ -251,6 +251,14 @@ OwnChildren& own_children() {
 
 }  // namespace
 
+std::string name_of_user(std::uint32_t user) {
+    std::vector<char> room(kAccountBytes);
+    passwd entry{};
+    passwd* found = nullptr;
+    ::getpwuid_r(user, &entry, room.data(), room.size(), &found);
+    return found != nullptr ? found->pw_name : std::to_string(user);
+}
+
 Outcome<Account> find_user(const std::string& name) {
     std::vector<char> room(kAccountBytes);
     passwd entry{};

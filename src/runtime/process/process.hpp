@@ -71,6 +71,8 @@ struct Account {
 };
 /// By name, in the databases of this host.
 Outcome<Account> find_user(const std::string& name);
+/// The number as text if the user has no name.
+std::string name_of_user(std::uint32_t user);
 Outcome<gid_t> find_group(const std::string& name);
 
 /// Says why a child process could not execute its program.
