@@ -156,19 +156,27 @@ class Advice(Hosts):
         alpha, = self.group(size=1)
         beta = self.bare("beta")
         line = " ".join([*self.line, "--dns"])
+        other = alpha.ok("invite", HOME=str(alpha.folder))
 
         def mail(text: str, margin: str, width: int) -> str:
             quoted = [margin + part for part in textwrap.wrap(text, width)]
             return "\r\n".join(["Ann <ann@example.com> wrote:", *quoted, "", "Thanks, Bob", ""])
 
         for text, reason in ((f"{line[:-9]} --dns", "cut short"), ("hello", "invitation"),
-                             (f"{line} {line}", "more than one invitation")):
+                             (f"{line} {other}", "more than one invitation")):
             code, _, err = beta.run("join", "-", stdin=mail(text, "> ", 72))
             self.assertTrue(code != OK and reason in err, err)
         self.assertEqual(beta.ask("GET", "/v1/overlays").json["overlays"], [])
         for text in (mail(line, "> ", 72), mail(line, " > >>", 30), mail(line, "", 76), line):
             code, _, err = beta.run("join", "-", "--timeout", "60s", stdin=text)
             self.assertEqual((code, "grapevine dns enable" in err), (OK, True), err)
+        token = self.line[2]
+        for text in (f"Use {token}.", f"{token}. Thanks", f"({token}),", f"join\u00a0{token}\u00a0",
+                     f"\u200b{token[:40]}\u200b{token[40:]}\u200b",
+                     " \\\n".join(textwrap.wrap(line, 60)), "\\\r\n".join(textwrap.wrap(token, 60)),
+                     f"{line}\n{mail(line, '> ', 72)}"):
+            code, _, err = beta.run("join", "-", "--timeout", "60s", stdin=text)
+            self.assertEqual(code, OK, (text, err))
         self.all_see([alpha, beta])
 
     def test_a_rotation_withdraws_the_invitations_that_lack_its_key(self) -> None:

@@ -7,6 +7,7 @@
 #include "cli/commands/dns.hpp"
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/pasted_invitation.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/clock.hpp"
@@ -55,28 +56,6 @@ bool has_other_family(const json::value& overlay, const json::array& seeds) {
            std::ranges::none_of(items_at(overlay, "advertise"), is_v4);
 }
 
-/// Replaces the marks with which a mail quotes lines by blanks, so that positions stay the same.
-std::string without_mail_quotes(std::string text) {
-    bool is_in_margin = true;
-    for (char& letter : text) {
-        if (is_in_margin && letter == '>') letter = ' ';
-        is_in_margin = letter == '\n' || (is_in_margin && (letter == ' ' || letter == '\t'));
-    }
-    return text;
-}
-
-/// Where the invitation in `text` ends. A wrapped invitation has several words, and only its length
-/// and checksum show which of them is the last.
-std::size_t end_of_invitation(std::string_view text) {
-    for (std::size_t end = 0; end < text.size();) {
-        end = std::min(text.size(), text.find_first_of(kBlanksAndLineEnds, end + 1));
-        if (daemon::parse_invitation(text.substr(0, end))) return end;
-    }
-    // The daemon says what is wrong with it, and must not count the flag as a part of it.
-    const std::size_t flag = std::min(text.size(), text.rfind(" --dns"));
-    return daemon::looks_like_invitation(text.substr(0, flag)) ? flag : text.size();
-}
-
 /// A command has created this overlay here, and the daemon knows of no other host in it.
 bool is_unshared(const json::value& overlay) {
     return text_at(overlay, "origin") == "api" && items_at(overlay, "seeds").empty() &&
@@ -117,7 +96,7 @@ private:
         }
         // The shell splits an invitation that was wrapped.
         if (std::ranges::any_of(*targets, is_token))
-            return accept(fmt::format("{}", fmt::join(*targets, " ")));
+            return accept(without_paste_marks(fmt::format("{}", fmt::join(*targets, " "))));
         const json::array seeds = GV_TRY(checked_seeds(*targets));
         const json::value answer =
             GV_TRY(remote.send("POST", "/join", json::object{{"seeds", seeds}}));
@@ -126,17 +105,15 @@ private:
     }
 
     Attempt<void> accept_pasted() {
-        const std::string text =
-            without_mail_quotes(GV_TRY(read_text("-", daemon::kInvitationBytesMax, console)));
-        const std::size_t end = end_of_invitation(text);
-        const std::string_view rest = trim(std::string_view(text).substr(end), kBlanksAndLineEnds);
-        if (daemon::looks_like_invitation(rest)) {
+        const PastedInvitation pasted =
+            find_invitation(GV_TRY(read_text("-", daemon::kInvitationBytesMax, console)));
+        if (pasted.has_another) {
             return fail(ExitCode::usage, "there is more than one invitation",
                         "paste only the one that you mean");
         }
-        GV_TRY_VOID(accept(text.substr(0, end)));
+        GV_TRY_VOID(accept(pasted.token));
         // Only the command line may change the resolver of this host.
-        if (rest.starts_with("--dns") && !*has_dns) {
+        if (pasted.has_dns_flag && !*has_dns) {
             console.err << "warning: --dns on standard input has no effect; to find services by "
                            "name, run: grapevine dns enable\n";
         }
