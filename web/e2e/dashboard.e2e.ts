@@ -109,6 +109,38 @@ test("an event published on the page comes back, and can be followed @smoke", as
   await closeClean(seen);
 });
 
+test("the events stay at their end under a flood, until the reader scrolls up", async () => {
+  const seen = await open("#/o/demo/events");
+  const { page } = seen;
+  const rows = page.getByLabel("Rows of Events");
+  const publish = (payload: string) => alpha.ask("POST", "/v1/overlays/demo/events", { topic: "flood", payload });
+  const flood = async (name: string) => {
+    for (let round = 0; round < 6; round++) {
+      await Promise.all(Array.from({ length: 10 }, (_, each) => publish(`${name} ${round} ${each}`)));
+    }
+    await publish(`${name} ends`);
+    await page.getByRole("gridcell", { name: `${name} ends` }).waitFor();
+    await expect.poll(() => rows.evaluate((all) => all.scrollHeight - all.scrollTop - all.clientHeight)).toBeLessThan(2);
+  };
+  // Under a flood, the event of the last scrolling arrives when further rows are drawn already.
+  await rows.evaluate((element) => {
+    new MutationObserver(() => element.dispatchEvent(new Event("scroll")))
+      .observe(element, { subtree: true, childList: true, attributes: true });
+  });
+  await publish("before the flood");
+  await page.getByRole("gridcell", { name: "before the flood" }).waitFor();
+  await flood("first");
+  await rows.evaluate((element) => { element.scrollTop = 0; });
+  const count = () => page.getByRole("grid", { name: "Events" }).getAttribute("aria-rowcount").then(Number);
+  const countBefore = await count();
+  await publish("unseen");
+  await expect.poll(count).toBeGreaterThan(countBefore);
+  expect(await rows.evaluate((element) => element.scrollTop)).toBe(0);
+  await rows.evaluate((element) => { element.scrollTop = element.scrollHeight; });
+  await flood("second");
+  await closeClean(seen);
+});
+
 test("only topics that fit the pattern are shown", async () => {
   for (const topic of ["claim.fits", "other"]) await beta.ask("POST", "/v1/overlays/demo/events", { topic, payload: "x" });
   const seen = await open("#/o/demo/events");

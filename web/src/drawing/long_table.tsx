@@ -1,7 +1,7 @@
 // A table of any length. Only the visible rows are elements. Arrow keys, Page Up, Page Down, Home
 // and End choose a row, Enter opens it.
-import type { ComponentChildren, VNode } from "preact";
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { ComponentChildren, RefObject, VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { scrollTo, windowOf } from "./window";
 import "./long_table.css";
 
@@ -121,6 +121,27 @@ function tracksOf<T>(columns: Column<T>[]) {
     "--columns-stacked": narrow.slice(1).join(" ") };
 }
 
+/**
+ * Keeps a reader at the end while rows are added. The position is read before the new rows are drawn. A scroll
+ * event would be too late: it comes a frame later, when further rows can have moved the end.
+ */
+function useFollowing<T>(table: LongTableProperties<T>, scroller: RefObject<HTMLDivElement>, rowHeight: number,
+                         onScrolled: (top: number) => void): void {
+  /** Where the table last scrolled by itself. A smaller window moves the end, but not this position. */
+  const ownTop = useRef(0);
+  const before = table.followsEnd === true ? scroller.current : null;
+  const hasLeftEnd = before !== null && before.scrollTop < ownTop.current - 1 &&
+    before.scrollHeight - before.scrollTop - before.clientHeight >= rowHeight;
+  if (hasLeftEnd) ownTop.current = Infinity;
+  useLayoutEffect(() => {
+    const element = scroller.current;
+    if (element === null || table.followsEnd !== true || hasLeftEnd) return;
+    element.scrollTop = element.scrollHeight;
+    ownTop.current = element.scrollTop;
+    onScrolled(element.scrollTop);
+  }, [table.rows, table.followsEnd]);
+}
+
 export function LongTable<T>(table: LongTableProperties<T>) {
   const scroller = useRef<HTMLDivElement>(null);
   const [scrollTop, setScrollTop] = useState(0);
@@ -129,7 +150,6 @@ export function LongTable<T>(table: LongTableProperties<T>) {
   const rowHeight = kRowHeights[shape];
   const height = size.height - rowHeight;
   const [activeId, setActiveId] = useState("");
-  const isAtEnd = useRef(true);
   const { rows } = table;
   useLayoutEffect(() => {
     const element = scroller.current;
@@ -138,11 +158,7 @@ export function LongTable<T>(table: LongTableProperties<T>) {
     observer.observe(element);
     return () => observer.disconnect();
   }, []);
-  useEffect(() => {
-    const element = scroller.current;
-    if (element === null || table.followsEnd !== true || !isAtEnd.current) return;
-    element.scrollTop = element.scrollHeight;
-  }, [rows, table.followsEnd]);
+  useFollowing(table, scroller, rowHeight, setScrollTop);
   const { first, end, above, below } = windowOf(scrollTop, height, rowHeight, rows.length);
   const active = activeId === "" ? -1 : rows.findIndex((row) => table.idOf(row) === activeId);
   const lines = useRows(table, first, end, active, setActiveId);
@@ -161,11 +177,7 @@ export function LongTable<T>(table: LongTableProperties<T>) {
     <div class={`long-table ${shape}`} role="grid" aria-label={table.label} aria-rowcount={rows.length + 1}
       aria-colcount={table.columns.length} style={tracksOf(table.columns)}>
       <div class="scroller" ref={scroller} role="rowgroup" tabIndex={0} aria-label={`Rows of ${table.label}`}
-        onKeyDown={onKeyDown} onScroll={(event) => {
-          const { scrollTop: top, scrollHeight, clientHeight } = event.currentTarget;
-          isAtEnd.current = scrollHeight - top - clientHeight < rowHeight;
-          setScrollTop(top);
-        }}>
+        onKeyDown={onKeyDown} onScroll={(event) => setScrollTop(event.currentTarget.scrollTop)}>
         <div class="line head" role="row" aria-rowindex={1}>
           {table.columns.map((column, index) => (
             <HeadCell key={column.key} column={column} table={table} index={index} />
