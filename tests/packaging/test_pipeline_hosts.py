@@ -28,7 +28,8 @@ RESIGN = "/opt/pipeline/host/resign"
 PATIENCE_SECONDS = 1200
 # A line without an answer may be in Kafka, so it is never sent again.
 SEND = """for ((line = 1; ; line++)); do
-    curl -sf -m 20 -o /dev/null -d "line $line" ingest-1:8090/lines && echo $line
+    curl -sf -m 20 -o /dev/null -d "line $line" ingest-1:8090/lines && echo $line ||
+        echo $line >> /srv/refused
     sleep 0.5
 done >> /srv/accepted"""
 
@@ -86,10 +87,51 @@ def blocks(section: str) -> list[str]:
             if example.section == section and example.kind == "sh"]
 
 
+def as_zookeeper(add_broker: str) -> str:
+    return (add_broker.replace("::kafka", "::zookeeper").replace("1/2/1/1", "2/1/1/1")
+            .replace("--limit", "-e pipeline_role=zookeeper --limit"))
+
+
+def change_the_role_of_the_first_broker(site: Site, add_broker: str) -> None:
+    add_first = add_broker.replace("kafka-2", "kafka-1")
+    site.type(as_zookeeper(add_first))
+    site.check_counts("one of two brokers becomes a ZooKeeper", "2/1/1/1")
+    site.type(add_first)
+    site.check_counts("it becomes a broker again", "1/2/1/1")
+
+
+def change_all_hosts(site: Site, provision: str) -> None:
+    """A new label, and then a restart of all daemons at once, as a setting can need it."""
+    hosts = (*FIRST, "kafka-2")
+    for name in hosts:
+        site.machines[name].run("""echo '{"grapevine": {"labels": {"rack": "r1"}}}' > /srv/r1""")
+    site.type("""echo 'grapevine_labels={"rack": "r1"}' >> inventory""")
+
+    def processes(unit: str) -> list[str]:
+        return [site.machines[name].run(
+            f"systemctl show -p MainPID {unit or 'pipeline-' + name[:-2]}") for name in hosts]
+
+    programs, daemons = processes(""), processes("grapevine")
+    site.type(": > /srv/refused")
+    site.type(provision.replace(" -o ", " -j /srv/r1 -o "))
+    site.desk.shows("all hosts have the label",
+                    "grapevine members --label rack=r1 | grep -c ' alive '", str(len(hosts)))
+    check(processes("grapevine") == daemons, "no daemon was restarted for it")
+    site.check_counts("a label is added to all hosts", "1/2/1/1")
+    site.type(f"""for host in {' '.join(hosts)}; do
+            ssh $host 'systemctl stop grapevine; sleep 2; systemctl start grapevine' &
+        done; wait""")
+    # Each check waits for ten seconds of lines, so two outlast the grace.
+    for claim in ("all daemons are restarted", "the grace is over"):
+        site.check_counts(claim, "1/2/1/1")
+    check(processes("") == programs, "no program was restarted")
+    refused = site.type("cat /srv/refused")
+    check(not refused, "no line was refused", refused)
+
+
 def make_a_zookeeper_by_mistake(site: Site, add_broker: str) -> None:
     """Ends with two ZooKeepers, of which neither has a majority alone."""
-    mistake = (add_broker.replace("::kafka", "::zookeeper").replace("1/2/1/1", "2/1/1/1")
-               .replace("--limit", "-e pipeline_role=zookeeper --limit"))
+    mistake = as_zookeeper(add_broker)
     first = site.machines["zookeeper-1"]
     state = "cd /etc/grapevine; cat grapevine.toml; stat -c '%U %a' grapevine.toml"
     before = first.run(state), site.processes()
@@ -122,6 +164,8 @@ def follow(site: Site, section: str, changes: str) -> None:
         said += site.machines[name].run("journalctl --all --output export | tr -cd '[:print:]'")
     secret = site.type("cat invitation").partition("gv2.")[2][:30]
     check(secret not in said + again, "the invitation is in no output or journal")
+    change_the_role_of_the_first_broker(site, add_broker)
+    change_all_hosts(site, f"{provision}\n{add_broker}".replace("1/1/1/1", "1/2/1/1"))
 
     first_apple, second_apple = blocks("Lose a host")
     site.type(first_apple)

@@ -106,6 +106,39 @@ def test_services_change_without_a_restart(site: Pair) -> None:
     check(beta.run(PID) == pid, "the daemon was not restarted")
 
 
+def test_only_a_setting_that_needs_it_restarts_the_daemon(site: Pair) -> None:
+    alpha, beta = site
+    labels = "grapevine members --label rack={} --status alive | grep -c beta"
+    dns = "[dns]\nbind = '127.0.0.1:8600'\n"
+    pid = beta.run(PID)
+    check_changes("the role sets a label", beta, labels={"rack": "a"})
+    alpha.shows("the other host sees it", labels.format("a"), "1")
+    check(beta.run(PID) == pid, "without a restart")
+    check_changes("the role sets dns.bind", beta, labels={"rack": "a"}, settings=dns)
+    beta.run("grapevine info --json | grep 127.0.0.1:8600")
+
+    shutil.copy(COOKBOOK / "libraries/command.rb", beta.root / "srv")
+    apply = "ruby -r /srv/command.rb -e GrapevineCommand.apply_configuration"
+    pid = beta.run(PID)
+    beta.run(f"""sed -i '/rack/s/"a"/"b"/' {CONFIG}; {apply}""")
+    alpha.shows("the cookbook applies a label", labels.format("b"), "1")
+    check(beta.run(PID) == pid, "without a restart")
+    beta.run(f"sed -i s/:8600/:8601/ {CONFIG}; {apply}; grapevine info --json | grep :8601")
+    beta.run(f"systemctl stop grapevine; {apply}; systemctl is-active grapevine")
+
+
+def test_a_missing_script_of_a_template_is_shown(site: Pair) -> None:
+    _, beta = site
+    warning = "/etc/grapevine/render.d/later.sh, which is missing"
+    changes, said = play(beta, render={"later": "[handler.a]\nquery='a'\ncommand=['./later.sh']"})
+    check(bool(changes) and warning in said.partition("Show the warnings")[2],
+          "the role succeeds with a warning", said[-4000:])
+    shutil.copy(COOKBOOK / "libraries/command.rb", beta.root / "srv")
+    said = beta.run("ruby -r /srv/command.rb -e 'p(GrapevineCommand.check_render { puts _1 })'")
+    check(warning in said and said.endswith("true"), "so does the cookbook", said)
+    check_changes("the handler is removed", beta, render={"later": ""})
+
+
 def test_templates_and_handlers_are_installed_changed_and_removed(site: Pair) -> None:
     alpha, beta = site
     source = beta.root / "srv/ansible/peers.toml"

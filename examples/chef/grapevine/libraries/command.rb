@@ -19,6 +19,22 @@ module GrapevineCommand
     true
   end
 
+  # Restarts the daemon only if a reload fails, or cannot apply a setting such as dns.bind.
+  def apply_configuration
+    output, _, status = Open3.capture3('grapevine', 'reload', '--json')
+    return if status.success? && JSON.parse(output).fetch('keys_needing_restart').empty?
+
+    errors, status = Open3.capture2e('systemctl', 'restart', 'grapevine')
+    raise "The daemon has not restarted:\n#{errors}" unless status.success?
+  end
+
+  # Yields each warning, and returns whether the templates and handlers are valid.
+  def check_render(&show)
+    _, errors, status = Open3.capture3('grapevine', 'render', '--check')
+    errors.lines(chomp: true).grep(/^warning: /).each(&show)
+    status.success?
+  end
+
   # systemd does not start the renderer if a folder is missing. Returns nil if all are there.
   def folder_error(folders)
     bad = folders.find { |path| !path.start_with?('/') || !File.directory?(path) }

@@ -1,3 +1,5 @@
+# With --why-run, Chef still runs `verify` and the guards, although it has installed nothing.
+is_preview = Chef::Config[:why_run] && !::File.exist?('/usr/bin/grapevine')
 wanted = node['grapevine']
 raise 'Set the attribute grapevine.package.' if wanted['package'].empty?
 
@@ -39,9 +41,13 @@ template '/etc/grapevine/grapevine.toml' do
   mode '0600'
   sensitive true
   backup false
-  verify { |path| GrapevineCommand.check_configuration(path) }
-  # A reload would not apply settings such as dns.bind.
-  notifies :restart, 'service[grapevine]', :immediately
+  verify { |path| is_preview || GrapevineCommand.check_configuration(path) }
+  notifies :run, 'ruby_block[apply the configuration]', :immediately
+end
+
+ruby_block 'apply the configuration' do
+  block { GrapevineCommand.apply_configuration }
+  action :nothing
 end
 
 service 'grapevine' do
@@ -50,7 +56,7 @@ end
 
 ruby_block 'join with the invitation' do
   block { GrapevineCommand.join(invitation, wanted['join_seconds']) }
-  only_if { invitation && GrapevineCommand.must_join?(wanted['overlay']) }
+  only_if { invitation && (is_preview || GrapevineCommand.must_join?(wanted['overlay'])) }
 end
 
 # Only the command knows whether there is something to change, so the guard runs it. Chef also
@@ -80,6 +86,7 @@ end
 
 # Fails each run while a file is bad. With the guard, a good run reports no change.
 execute 'grapevine agent --check' do
+  not_if { is_preview }
   not_if 'grapevine agent --check'
 end
 
@@ -91,10 +98,10 @@ end
 
 ruby_block 'wait until the host has joined' do
   block { raise 'The host has not joined: see `grapevine status`.' unless has_joined.call }
-  not_if { has_joined.call }
+  not_if { is_preview || has_joined.call }
   retries wanted['join_seconds']
   retry_delay 1
 end
 
 # Only now, so that no template sees a host that is alone.
-include_recipe 'grapevine::render' unless wanted['render'].empty?
+include_recipe 'grapevine::render' unless wanted['render'].empty? || is_preview

@@ -40,7 +40,7 @@ end
 
 # Fails each run while a file is bad. With the guard, a good run reports no change.
 execute 'grapevine render --check' do
-  not_if 'grapevine render --check'
+  not_if { GrapevineCommand.check_render { |warning| Chef::Log.warn(warning) } }
 end
 
 service 'grapevine-render' do

@@ -32,12 +32,17 @@ execute '/opt/pipeline/host/resign' do
   only_if 'systemctl is-enabled --quiet pipeline-zookeeper'
 end
 
+# Before the new label, which restarts the other brokers: one must first take over the partitions.
+(roles - [own]).each do |role|
+  service "pipeline-#{role}" do
+    action %i[disable stop]
+  end
+end
+
 node.default['grapevine']['labels']['role'] = own
 node.default['grapevine']['render']['pipeline'] = "/opt/pipeline/render/#{own}.toml"
 include_recipe 'grapevine'
 
-roles.each do |role|
-  service "pipeline-#{role}" do
-    action role == own ? %i[enable start] : %i[disable stop]
-  end
+service "pipeline-#{own}" do
+  action %i[enable start]
 end

@@ -55,12 +55,23 @@
       ansible.builtin.fail:
         msg: "{{ grapevine_configuration.stderr | default(grapevine_configuration.msg) }}"
 
-# A reload would not apply settings such as dns.bind.
+- name: Reload the configuration
+  ansible.builtin.command: grapevine reload --json
+  register: grapevine_reloading
+  changed_when: true
+  failed_when: false
+  when: grapevine_configuration is changed
+
+# A reload cannot apply settings such as dns.bind.
 - name: Run the daemon with this configuration
   ansible.builtin.systemd:
     name: grapevine
     enabled: true
-    state: "{{ 'restarted' if grapevine_configuration is changed else 'started' }}"
+    state: "{{ 'restarted' if grapevine_needs_restart | bool else 'started' }}"
+  vars:
+    grapevine_needs_restart: >-
+      {{ grapevine_reloading is not skipped and (grapevine_reloading.rc != 0 or
+         (grapevine_reloading.stdout | from_json).keys_needing_restart | length > 0) }}
 
 - name: Ask whether the host is a member
   ansible.builtin.command: grapevine admission --overlay {{ grapevine_overlay | quote }} --json

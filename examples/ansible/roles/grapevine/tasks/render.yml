@@ -56,7 +56,13 @@
 
 - name: Check the templates and handlers
   ansible.builtin.command: grapevine render --check
+  register: grapevine_render_check
   changed_when: false
+
+- name: Show the warnings of that check
+  ansible.builtin.debug:
+    var: grapevine_render_check.stderr_lines
+  when: grapevine_render_check.stderr | default('') is truthy
 
 - name: Run the renderer
   ansible.builtin.systemd:

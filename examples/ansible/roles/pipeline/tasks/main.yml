@@ -35,6 +35,14 @@
     removes: /etc/systemd/system/multi-user.target.wants/pipeline-zookeeper.service
   when: pipeline_role != 'zookeeper'
 
+# Before the new label, which restarts the other brokers: one must first take over the partitions.
+- name: Stop the units of the other roles
+  ansible.builtin.systemd:
+    name: pipeline-{{ item }}
+    enabled: false
+    state: stopped
+  loop: "{{ pipeline_roles | reject('equalto', pipeline_role) | list }}"
+
 - name: Add to the labels and templates that the inventory gives this host
   ansible.builtin.set_fact:
     pipeline_labels: "{{ grapevine_labels | default({}) | combine({'role': pipeline_role}) }}"
@@ -50,9 +58,8 @@
     grapevine_labels: "{{ pipeline_labels }}"
     grapevine_render: "{{ pipeline_render }}"
 
-- name: Run the unit of this role, and no other
+- name: Run the unit of this role
   ansible.builtin.systemd:
-    name: pipeline-{{ item }}
-    enabled: "{{ item == pipeline_role }}"
-    state: "{{ 'started' if item == pipeline_role else 'stopped' }}"
-  loop: "{{ pipeline_roles }}"
+    name: pipeline-{{ pipeline_role }}
+    enabled: true
+    state: started
