@@ -80,7 +80,7 @@ void Readers::has_dropped(Number reader, const std::string& name, MemberId evict
 void Readers::add_conditions(const std::string& overlay,
                              std::vector<control::Condition>& found) const {
     slow_probes_.add_conditions(overlay, found);
-    rendered_.add_conditions(driver_.now(), overlay, found);
+    rendered_.add_conditions(overlay, found);
     for (const std::string& who : book_.overdue_renderers(driver_.now())) {
         found.push_back(
             {control::ConditionKind::eviction_unconfirmed,

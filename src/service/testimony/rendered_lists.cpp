@@ -97,9 +97,9 @@ std::vector<ReaderBook::Demand> RenderedLists::tick(
         };
         const bool names_some = std::ranges::any_of(watched.confirmed.marks, is_present);
         const bool names_none = !watched.present.empty() && !names_some;
-        const bool has_missed_removal = watched.reader == 0 && names_some &&
-                                        !std::ranges::all_of(watched.confirmed.marks, is_present);
-        watched.behind_since = has_missed_removal ? std::min(watched.behind_since, now) : kNever;
+        if (watched.reader != 0) watched.connected_at = now;
+        watched.has_missed_removal = now >= watched.connected_at + kReloadTime && names_some &&
+                                     !std::ranges::all_of(watched.confirmed.marks, is_present);
         watched.outdated_since =
             is_stuck && names_none ? std::min(watched.outdated_since, now) : kNever;
     }
@@ -121,7 +121,7 @@ void RenderedLists::has_list(ReaderBook::Number reader, const std::string& name,
 void RenderedLists::forget(const std::string& name) {
     std::erase_if(lists_, [&](const auto& each) {
         return each.first.second == name &&
-               std::min(each.second.outdated_since, each.second.behind_since) != kNever;
+               (each.second.outdated_since != kNever || each.second.has_missed_removal);
     });
 }
 
@@ -138,11 +138,11 @@ std::vector<Testimony> RenderedLists::testimonies() const {
     return all;
 }
 
-void RenderedLists::add_conditions(Instant now, const std::string& overlay,
+void RenderedLists::add_conditions(const std::string& overlay,
                                    std::vector<control::Condition>& found) const {
     std::map<std::string, std::vector<std::string>> renderers_by_service;
     for (const auto& [key, watched] : lists_) {
-        if (watched.behind_since != kNever && now >= watched.behind_since + kReloadTime)
+        if (watched.has_missed_removal)
             renderers_by_service[key.second].push_back(watched.confirmed.who);
     }
     for (const auto& [name, renderers] : renderers_by_service) {

@@ -44,8 +44,7 @@ public:
     void forget(const std::string& name);
 
     [[nodiscard]] std::vector<Testimony> testimonies() const;
-    void add_conditions(Instant now, const std::string& overlay,
-                        std::vector<control::Condition>& found) const;
+    void add_conditions(const std::string& overlay, std::vector<control::Condition>& found) const;
     [[nodiscard]] std::vector<RenderedList> stored() const;
 
 private:
@@ -60,8 +59,10 @@ private:
         Instant asked_at{};
         std::uint64_t refused_index = 0;  ///< 0: its last answer was no refusal.
         Instant outdated_since = kNever;
-        /// Since when the renderer is disconnected, and its list has an instance that is gone.
-        Instant behind_since = kNever;
+        /// When the renderer was last connected. A restart of the daemon does not renew its time.
+        Instant connected_at = Instant::min();
+        /// The renderer stays away, and its list has both present and removed instances.
+        bool has_missed_removal = false;
     };
 
     [[nodiscard]] Marks marks_of(const std::string& name) const;

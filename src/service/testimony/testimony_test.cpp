@@ -216,7 +216,7 @@ struct RenderedTest : ::testing::Test, offer_testing::Reader {
     [[nodiscard]] bool testifies() const { return !lists->testimonies().empty(); }
     [[nodiscard]] bool warns() const {
         std::vector<control::Condition> found;
-        lists->add_conditions(now, "prod", found);
+        lists->add_conditions("prod", found);
         return !found.empty();
     }
 };
@@ -225,9 +225,6 @@ TEST_F(RenderedTest, one_that_stays_away_and_has_missed_a_removal_is_a_warning) 
     add({3});
     pass(1s);
     is_connected = false;
-    add({4});
-    pass(1min);
-    EXPECT_FALSE(warns());
     report(3, {}, Status::critical);
     pass(RenderedLists::kReloadTime - 1s);
     EXPECT_FALSE(warns());
@@ -243,14 +240,18 @@ TEST_F(RenderedTest, the_warning_ends_when_it_is_dismissed_or_becomes_the_error)
     add({3});
     pass(1s);
     is_connected = false;
-    report(3, {}, Status::critical);
+    add({5});
     pass(1min);
+    EXPECT_FALSE(warns()) << "it has missed only an addition";
+    report(3, {}, Status::critical);
+    pass(1s);
+    ASSERT_TRUE(warns());
     const std::vector<RenderedList> stored = lists->stored();
     lists->forget("web");
     EXPECT_FALSE(warns());
     lists.emplace(catalogue, time, stored);
-    pass(1min);
-    ASSERT_TRUE(warns());
+    pass(1s);
+    ASSERT_TRUE(warns()) << "a restart of the daemon does not hide it";
     replace(2, 4);
     pass(1s);
     EXPECT_FALSE(warns());
