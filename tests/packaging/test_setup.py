@@ -178,6 +178,10 @@ def test_the_name_and_the_address_of_the_host_stay_its_own(site: Site) -> None:
     alpha.run("grapevine dns enable")
     alpha.shows("Java, Python and the daemon have the same address as before",
                 f"{OWN_NAME}; {ADVERTISED}", before)
+    alpha.shows("an interface that comes later is listed before ours",
+                """ip link add late up type veth
+        ip address add 198.51.100.9/32 dev late; hostname -I | grep -o '[0-9.]* *$'
+        ip link delete late""", "203.0.113.253")
     shutil.copy(fetched("consul", "consul") / "bin/consul", alpha.root / "srv")
     alpha.shows("Consul still finds one private address",
                 """timeout 5 /srv/consul agent -data-dir /tmp/consul -dns-port -1 |

@@ -39,7 +39,8 @@ Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours
         return fail(
             ExitCode::failed,
             fmt::format("cannot ask systemd-resolved for its settings: {}", result.error().message),
-            fmt::format("make `resolvectl {}` work; it needs D-Bus", subject));
+            "resolvectl needs D-Bus, so run: systemctl start dbus && systemctl restart "
+            "systemd-resolved && grapevine dns enable");
     }
     ResolvedList list;
     std::istringstream words(*result);
@@ -73,7 +74,8 @@ ResolverLines drop_in_for_resolved(const NameServer& server) {
 
 /// resolved uses an interface only if it has a carrier, and an address whose scope is wider than
 /// the link. It also answers the host's own name with all such addresses, the widest scope first.
-/// So ours has the scope site, and the interfaces get no IPv6 address.
+/// So ours has the scope site, and the interfaces get no IPv6 address. `hostname -I` lists by
+/// the index, on older kernels by its lowest byte, so a high one puts ours behind later interfaces.
 std::string unit_for_resolved(const NameServer& server) {
     return fmt::format(
         R"(# systemd-resolved: {path}
@@ -87,7 +89,8 @@ PartOf=systemd-resolved.service
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=ip link add name {bridge} multicast off type bridge
+ExecStart=sh -c 'ip link add name {bridge} index 32767 multicast off type bridge || \
+    ip link add name {bridge} multicast off type bridge'
 ExecStart=ip link add name {port} master {bridge} type veth peer name {port}0
 ExecStart=sh -ec 'for link in {port}0 {port} {bridge}; do \
     ip link set dev $$link addrgenmode none || true; ip link set dev $$link up; done'
