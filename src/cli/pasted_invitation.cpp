@@ -35,11 +35,11 @@ std::optional<WholeInvitation> first_whole_invitation(std::string_view text) {
 
 std::string without_paste_marks(std::string text) {
     constexpr auto kMarks = std::to_array<std::string_view>(
-        {"\\\n", "\\\r\n", "\u00a0", "\u00ad", "\u200b", "\u200c", "\u200d", "\u200e", "\u200f",
-         "\u202f", "\u2060", "\ufeff"});
+        {"\\\n", "\\\r\n", "=\n", "=\r\n", "\u00a0", "\u00ad", "\u200b", "\u200c", "\u200d",
+         "\u200e", "\u200f", "\u202f", "\u2060", "\ufeff"});
     for (const std::string_view mark : kMarks) {
         // The end of a line stays, because a quote mark can follow it.
-        const std::size_t size = mark.starts_with('\\') ? 1 : mark.size();
+        const std::size_t size = mark.ends_with('\n') ? 1 : mark.size();
         for (auto at = text.find(mark); at != std::string::npos; at = text.find(mark, at))
             text.replace(at, size, size, ' ');
     }

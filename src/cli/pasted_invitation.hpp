@@ -6,7 +6,7 @@
 namespace grapevine::cli {
 
 /// Replaces by blanks what programs put into a long word: the marks that quote lines of a mail, a
-/// backslash at the end of a line, and no-break or invisible spaces. Positions stay the same.
+/// backslash or = at the end of a line, and no-break or invisible spaces. Positions stay the same.
 [[nodiscard]] std::string without_paste_marks(std::string text);
 
 struct PastedInvitation {

@@ -74,10 +74,11 @@ Outcome<void> check_state_owner(const Config& config) {
             "XDG_STATE_HOME=/var/lib RUNTIME_DIRECTORY=/run/grapevine grapevine agent",
             owner);
     }
-    return refuse(Refusal::Code::forbidden,
-                  fmt::format("the state folder {} belongs to the user {}, and not to root",
-                              state.string(), owner),
-                  "a further daemon needs its own --config and --state; for this one, " + cure);
+    return refuse(
+        Refusal::Code::forbidden,
+        fmt::format("the state folder {} belongs to the user {}, and not to root", state.string(),
+                    owner),
+        "a further daemon needs its own --config, --state and --http-bind; for this one, " + cure);
 }
 
 Outcome<void> check_token_path(const Config& config) {

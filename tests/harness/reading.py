@@ -130,7 +130,8 @@ class Reader:
             terminal = self._terminal(host)
             terminal.begin(check)
             code = terminal.exit_code(self._patience)
-            if code != 0 or "warning:" in terminal.shown():
+            # A program in /usr/local/bin is the reader's own.
+            if code != 0 or re.search("warning:(?!.* runs /usr/local/bin/)", terminal.shown()):
                 raise Wrong(example.place, text, f"`{check}` refuses it", terminal.shown())
 
     # -- Commands ----------------------------------------------------------------------------------

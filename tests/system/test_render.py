@@ -375,11 +375,14 @@ class Restarts(RenderTest):
 
     def test_the_check_warns_of_commands_that_cannot_run(self):
         render = self.renderer(of_key("k") + 'reload = ["./reload.sh"]\ncheck = ["bare-name"]\n'
-                               '[handler.h]\nquery = "q"\ncommand = ["./handle.sh"]\n')
+                               '[handler.h]\nquery = "q"\ncommand = ["./handle.sh"]\n'
+                               '[handler.i]\nquery = "r"\ncommand = ["sh", "plain.sh"]\n')
         render.write("handle.sh", "")
         said = render.run("--check")
         self.assertIn(f"{render.folder}/reload.sh, which is missing", said)
         self.assertIn("handle.sh, which is not executable", said)
+        self.assertIn("plain.sh, which is missing", said)
+        render.write("plain.sh", "")
         for name in ("reload.sh", "handle.sh"):
             render.write(name, "").chmod(0o700)
         self.assertEqual(render.run("--check"), "the configuration is valid\n")

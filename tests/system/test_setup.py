@@ -174,7 +174,7 @@ class Advice(Hosts):
         for text in (f"Use {token}.", f"{token}. Thanks", f"({token}),", f"join\u00a0{token}\u00a0",
                      f"\u200b{token[:40]}\u200b{token[40:]}\u200b",
                      " \\\n".join(textwrap.wrap(line, 60)), "\\\r\n".join(textwrap.wrap(token, 60)),
-                     f"{line}\n{mail(line, '> ', 72)}"):
+                     "=\r\n".join(textwrap.wrap(token, 75)), f"{line}\n{mail(line, '> ', 72)}"):
             code, _, err = beta.run("join", "-", "--timeout", "60s", stdin=text)
             self.assertEqual(code, OK, (text, err))
         self.all_see([alpha, beta])

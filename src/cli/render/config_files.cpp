@@ -555,14 +555,21 @@ std::vector<std::string> missing_commands(const render::Config& config) {
     std::vector<std::string> missing;
     const auto check = [&](std::string_view kind, const std::string& name,
                            const std::string& folder, const render::Texts& arguments) {
+        if (arguments.empty()) return;
+        const std::string program = fs::path(arguments.front()).filename();
+        const bool is_interpreted =
+            (program == "sh" || program == "bash" || program == "python3") &&
+            arguments.size() > 1 && !arguments[1].starts_with('-');
         // A bare name is looked up in the PATH of the renderer, which can differ from ours.
-        if (arguments.empty() || !arguments.front().contains('/')) return;
-        const std::string path = (fs::path(folder) / arguments.front()).lexically_normal();
+        if (!is_interpreted && !arguments.front().contains('/')) return;
+        const std::string path =
+            (fs::path(folder) / arguments[is_interpreted ? 1 : 0]).lexically_normal();
         struct stat file{};
         const bool is_found = ::stat(path.c_str(), &file) == 0;
         // The renderer may have more rights than we have.
         if (!is_found && errno != ENOENT && errno != ENOTDIR) return;
-        if (is_found && S_ISREG(file.st_mode) && (file.st_mode & 0111U) != 0) return;
+        if (is_found && S_ISREG(file.st_mode) && (is_interpreted || (file.st_mode & 0111U) != 0))
+            return;
         missing.push_back(fmt::format("the {} '{}' runs {}, which {}", kind, name, path,
                                       is_found ? "is not executable; correct it with chmod"
                                                : "is missing; install it there"));
