@@ -38,7 +38,7 @@ inline void make_row_texts(control::LongTasks& tasks, std::vector<const control:
         }
         return rows.empty() ? Progress::done : Progress::more;
     };
-    tasks.run(std::move(step), std::move(done));
+    tasks.queue(std::move(step), std::move(done));
 }
 
 }  // namespace grapevine::api

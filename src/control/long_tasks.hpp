@@ -42,6 +42,12 @@ public:
 
     /// Takes the first step within this call. Calls `done` once.
     void run(Step step, Done done) { advance({std::move(step), std::move(done)}, tasks_.size()); }
+    /// Like `run`, but even the first step waits for its turn. This is for work that hundreds of
+    /// callers can begin in one turn.
+    void queue(Step step, Done done) {
+        tasks_.push_back({std::move(step), std::move(done)});
+        post();
+    }
     /// Those taken so far, of all tasks.
     [[nodiscard]] std::uint64_t steps() const { return steps_; }
 
@@ -62,6 +68,10 @@ private:
             tasks_.insert(tasks_.begin() + static_cast<std::ptrdiff_t>(next_place),
                           std::move(task));
         }
+        post();
+    }
+
+    void post() {
         if (tasks_.empty() || std::exchange(is_posted_, true)) return;
         defer_(lifetime_.guard([this] { advance_first(); }));
     }

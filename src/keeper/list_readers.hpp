@@ -19,8 +19,8 @@ namespace grapevine::keeper {
 /// woken, so several changes can become one call.
 class ListReaders {
 public:
-    /// To answer one takes some 20 us.
-    static constexpr std::size_t kWokenAtOnce = 32;
+    /// To answer one takes some 20 us, and ten times as long for a service of 5,000 instances.
+    static constexpr std::size_t kWokenAtOnce = 8;
 
     /// See Driver::defer.
     using Defer = std::function<void(std::function<void()>)>;

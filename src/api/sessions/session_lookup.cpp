@@ -266,10 +266,8 @@ void SessionLookup::take_distances(const std::vector<control::MemberView>& membe
     }
     if (has_task || shifted_.empty()) return;
     using Progress = control::LongTasks::Progress;
-    distance_tasks_.run(
-        [weak = weak_from_this(), is_first = true]() mutable -> Outcome<Progress> {
-            // The first step runs at once, and the answers for all sessions can arrive in one turn.
-            if (std::exchange(is_first, false)) return Progress::more;
+    distance_tasks_.queue(
+        [weak = weak_from_this()]() -> Outcome<Progress> {
             const auto self = weak.lock();
             return self ? self->send_distances() : Progress::done;
         },
