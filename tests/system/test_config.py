@@ -94,8 +94,9 @@ class Config(unittest.TestCase):
         def bytes_per_second(daemon):
             sent = self.overlay(daemon)["counters"]["sent_bytes_total"]
             return 1000 * sent / json.loads(self.ok(daemon.run("info", "--json")))["uptime_ms"]
-        # The join counts for the rate before the trial. The setting makes it 9 kB/s.
-        eventually(lambda: max(map(bytes_per_second, self.daemons)) < 900)
+        # The join counts for the rate before the trial. The setting makes it 9 kB/s, and a trial
+        # tolerates four times the rate and 1.2 kB/s. A busy machine sends less than it should.
+        eventually(lambda: max(map(bytes_per_second, self.daemons)) < 600)
         self.ok(self.propose("phi_interval=20ms", "phi_monitors=3"))
         eventually(lambda: self.config(self.daemons[0])["stage"] != "canary")
         self.assertEqual(self.config(self.daemons[0])["stage"], "returned")
