@@ -125,8 +125,8 @@ function tracksOf<T>(columns: Column<T>[]) {
  * Keeps a reader at the end while rows are added. The position is read before the new rows are drawn. A scroll
  * event would be too late: it comes a frame later, when further rows can have moved the end.
  */
-function useFollowing<T>(table: LongTableProperties<T>, scroller: RefObject<HTMLDivElement>, rowHeight: number,
-                         onScrolled: (top: number) => void): void {
+function useFollowing<T>(table: LongTableProperties<T>, scroller: RefObject<HTMLDivElement | null>,
+                         rowHeight: number, onScrolled: (top: number) => void): void {
   /** Where the table last scrolled by itself. A smaller window moves the end, but not this position. */
   const ownTop = useRef(0);
   const before = table.followsEnd === true ? scroller.current : null;
