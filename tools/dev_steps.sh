@@ -211,10 +211,13 @@ finish_step() {
     ((code == 0)) || show_failure "$name" "$log"
 }
 
-# Prints how many tests ran, failed and were skipped, by the closing lines of all runs of ctest and
-# pytest in a step. Prints nothing without such lines.
+# Prints how many tests ran, failed and were skipped, by the closing lines of all runs of ctest,
+# GoogleTest and pytest in a step. Prints nothing without such lines.
 sums_of_step() {
     awk -F '[ ,]+' '/^[0-9]+% tests passed, / { failed += $4; total += $9 }
+         /^\[=+\] [0-9]+ tests? from .* ran\./ { total += $2 }
+         /^\[  FAILED  \] .* \([0-9]+ ms\)$/ { failed++ }
+         /^\[  SKIPPED \] [0-9]+ tests?\.$/ { skipped += $4 }
          /^[ \t]+[0-9]+ - .* \(Skipped\)$/ { skipped++ }
          /^(=+ )?[0-9]+ (passed|failed|skipped|deselected|error)/ {
              for (at = 2; at <= NF; at++) {

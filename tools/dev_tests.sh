@@ -120,8 +120,24 @@ step_asan() {
     build asan
     use_memory_for_files
     export GRAPEVINE_FEWER_SEEDS=1 ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1
-    CTEST_SECONDS=900 run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated'
+    run_in_shards build/asan/test_machines build/asan/test_shell
+    CTEST_SECONDS=900 run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated' \
+        -E '^(machines|shell)/'
     test_sanitized_daemons asan
+}
+
+# run_in_shards PROGRAM...: all tests of these programs of GoogleTest, in a few processes. ctest
+# starts one for each test, and with sanitizers a start takes longer than most tests.
+run_in_shards() {
+    local program shard shards=$((2 * JOBS))
+    for program in "$@"; do
+        for ((shard = 0; shard < shards; shard++)); do
+            echo "GTEST_SHARD_INDEX=$shard $program --gtest_brief=1"
+        done
+    done | GTEST_TOTAL_SHARDS=$shards run_logged xargs -P "$JOBS" -L 1 timeout 1800 env || {
+        printf '%s --gtest_filter=SUITE.CLAIM; ' "$@" >"$LOG_FOLDER/$STEP.command"
+        return 1
+    }
 }
 
 # test_sanitized_daemons PRESET
@@ -541,7 +557,8 @@ need_for_steps() {
     local step sections=(gcc test)
     for step in "$@"; do
         case $step in
-            workflows | *libraries | old-programs | calls | platforms | consul-clients | containers)
+            workflows | *libraries | old-programs | calls | platforms | consul-clients | \
+                containers | setup)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
