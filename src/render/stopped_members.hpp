@@ -13,9 +13,9 @@ namespace grapevine::render {
 /// The members whose daemon may be restarting, as they were when they were last alive. Lists with
 /// a `grace` show these rows in place of those of the view.
 ///
-/// It outlives the view, which is read again after a restart of our own daemon. That daemon does
-/// not know a member that has stopped at the same time, as when a tool restarts all daemons. So a
-/// member that the new view lacks gets the grace too.
+/// These rows outlive the view, which is read again after a restart of our own daemon. That daemon
+/// does not know a member that has stopped at the same time, as when a tool restarts all daemons.
+/// So a member that the new view lacks gets the grace too.
 ///
 /// Bounds: one row for each member that was alive within the longest grace. Without a grace, none.
 class StoppedMembers {

@@ -275,7 +275,7 @@ void SessionLookup::take_distances(const std::vector<control::MemberView>& membe
 }
 
 control::LongTasks::Progress SessionLookup::send_distances() {
-    constexpr std::size_t kInstancesPerStep = 128;  // They take half a millisecond to encode.
+    constexpr std::size_t kInstancesPerStep = 128;  // About a millisecond of encoding.
     for (std::size_t count = 0; count < kInstancesPerStep && !shifted_.empty();) {
         auto id = shifted_.extract(shifted_.begin());
         const auto host = hosts_.find(id.value());
