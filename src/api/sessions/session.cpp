@@ -21,7 +21,15 @@ Session::Session(control::Control& control, std::shared_ptr<control::Log> log, s
       log_(std::move(log)) {}
 
 void Session::start() {
-    append_handle_ = log_->on_append(waker());
+    // The log wakes all its readers in one turn, also for a change of a service. Lookups leave
+    // that change to the lists, which wake their readers a few at a time.
+    append_handle_ = log_->on_append([weak = weak_from_this(), this] {
+        const auto self = weak.lock();
+        if (!self) return;
+        const bool before = std::exchange(is_woken_by_log_, true);
+        pump();
+        is_woken_by_log_ = before;
+    });
     connect();
     // Not in `on_closed`: a failed write calls that too, and the part that writes must outlive it.
     sink().on_closed([weak = weak_from_this(), this] {
@@ -85,6 +93,7 @@ bool Session::read_next_source(std::size_t room_bytes) {
     auto next = parts_.upper_bound(last_read_);
     if (next == parts_.end()) next = parts_.begin();
     last_read_ = next->first;
+    if (is_woken_by_log_ && !next->second->awaits_log()) return false;
     next->second->read(items_, room_bytes);
     if (items_.empty()) return false;
     write(items_);

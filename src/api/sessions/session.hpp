@@ -22,6 +22,8 @@ public:
     /// Puts about `bytes_max` bytes of waiting items, formatted by `session_item`, into `items`,
     /// which is empty.
     virtual void read(std::string& /*items*/, std::size_t /*bytes_max*/) {}
+    /// Whether a new item of the log can give the part something to send.
+    [[nodiscard]] virtual bool awaits_log() const { return true; }
     /// Called once in each `kHeartbeatPeriod`.
     virtual void advance() {}
     /// What its client should still get when the daemon ends the session.
@@ -75,6 +77,7 @@ private:
     std::shared_ptr<void> append_handle_;
     std::map<std::string, std::shared_ptr<SessionPart>> parts_;
     std::int64_t heartbeats_ = 0;
+    bool is_woken_by_log_ = false;
     std::string items_;      ///< Of one read.
     std::string last_read_;  ///< The name of the part that had the last turn.
 };

@@ -113,12 +113,14 @@ void SessionLookup::follow_spelling() {
 void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
     if (!has_found_asked_name_) follow_spelling();
     const control::ServiceLookup& lookup = services_->lookup();
+    is_withheld_ = true;
     if (!lookup.knows(wanted_.name) || !control_.check_view(overlay_)) return;
     const auto outlook = services_->outlook(wanted_.name);
     const std::uint64_t index = lookup.index_of(wanted_.name);
     if (std::exchange(confirmed_index_, index) != index)
         services_->readers().has_list(attachment_.number, wanted_.name, index, {});
     if (!sent_ || !moved_.empty() || index != sent_->index()) items = read_difference(*outlook);
+    is_withheld_ = !sent_ || index != sent_->index();
 }
 
 std::string SessionLookup::read_difference(const control::Outlook& outlook) {
@@ -275,7 +277,7 @@ void SessionLookup::take_distances(const std::vector<control::MemberView>& membe
 }
 
 control::LongTasks::Progress SessionLookup::send_distances() {
-    constexpr std::size_t kInstancesPerStep = 128;  // About a millisecond of encoding.
+    constexpr std::size_t kInstancesPerStep = 128;  // One to three milliseconds of encoding.
     for (std::size_t count = 0; count < kInstancesPerStep && !shifted_.empty();) {
         auto id = shifted_.extract(shifted_.begin());
         const auto host = hosts_.find(id.value());

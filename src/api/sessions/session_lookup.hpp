@@ -45,6 +45,8 @@ public:
                   Wanted wanted);
 
     void read(std::string& items, std::size_t bytes_max) override;
+    /// The member that completes the view changes no list.
+    [[nodiscard]] bool awaits_log() const override { return is_withheld_; }
     void advance() override { ask_for_distances(); }
 
 private:
@@ -95,6 +97,7 @@ private:
     std::set<std::string> shifted_;  ///< The hosts whose new distance waits for its step.
     std::set<std::string> moved_;    ///< The hosts whose new distance the next `read` sends.
     bool is_asking_ = false;
+    bool is_withheld_ = true;  ///< The last `read` could not bring the client's copy up to date.
 };
 
 boost::json::object instances_item_schema(Schemas& schemas);

@@ -1,4 +1,5 @@
 #include <boost/json/parse.hpp>
+#include <deque>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 #include <sstream>
@@ -211,6 +212,46 @@ TEST_F(Sessions, a_lookup_waits_for_settled_lists_and_then_sends_differences) {
     services.change();
     take();
     EXPECT_EQ(items.at(0).at_pointer("/removed/0"), "00000000000000aa/web-1");
+}
+
+TEST_F(Sessions, the_log_leaves_a_changed_list_to_the_lists) {
+    put("lookups/1", R"({"name":"web"})");
+    take();
+    services.view.instances[0].is_available = false;
+    ++services.view.index;
+    append(1);
+    EXPECT_EQ(take(), Texts{});
+    services.change();
+    EXPECT_EQ(take(), Texts{"instances"});
+}
+
+TEST(SessionDistances, new_round_trips_reach_one_session_in_each_turn) {
+    std::deque<std::function<void()>> turns;
+    Options options;
+    options.defer = [&](std::function<void()> turn) { turns.push_back(std::move(turn)); };
+    Bench bench(options);
+    bench.control.is_holding = true;
+    std::vector<std::shared_ptr<FakeStream>> streams;
+    for (int count = 0; count < 3; ++count) {
+        streams.push_back(bench.ask("POST", "/v1/overlays/a/sessions")->stream);
+        const json::value first = json::parse(streams.back()->take().substr(6));
+        bench.ask(
+            "PUT",
+            fmt::format("/v1/overlays/a/sessions/{}/lookups/1", first.at("id").as_string().c_str()),
+            R"({"name":"web"})");
+    }
+    const auto count_new_round_trips = [&] {
+        return std::ranges::count_if(
+            streams, [](const auto& each) { return each->take().contains(R"("rtt_us":300)"); });
+    };
+    for (const auto& give_members : std::exchange(bench.control.held, {})) give_members();
+    EXPECT_EQ(count_new_round_trips(), 0);
+    int told = 0;
+    for (; !turns.empty(); turns.pop_front(), ++told) {
+        turns.front()();
+        EXPECT_EQ(count_new_round_trips(), 1);
+    }
+    EXPECT_EQ(told, 3);
 }
 
 TEST(SessionCursors, idle_streams_are_forgotten_above_the_limit) {
