@@ -119,7 +119,7 @@ WantedBy=systemd-resolved.service
 
 /// Root tries it in a network of its own, which changes nothing on the host.
 bool can_make_interface() {
-    if (host_has("/sys/class/net/grapevine-dns")) return true;
+    if (host_has(fmt::format("/sys/class/net/{}", daemon::kResolverBridge))) return true;
     const Texts trial = ::geteuid() == 0 ? Texts{"unshare", "--net", "sh", "-c",
                                                  "ip link add type veth && ip link add type bridge"}
                                          : Texts{"ip", "-Version"};
