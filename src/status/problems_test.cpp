@@ -484,6 +484,16 @@ TEST_F(IncidentsTest, testimony_pages_beside_a_working_instance_and_lapses_with_
     EXPECT_EQ(pages, (Texts{"+service_down:db", "-service_down:db"}));
 }
 
+TEST_F(IncidentsTest, a_renderer_that_is_behind_is_dismissed_on_its_own_host) {
+    const control::Condition behind(control::ConditionKind::renderer_behind, {"", "web"},
+                                    "it is away", "start it");
+    const std::string id = "condition:renderer_behind:web";
+    host(3).bulletin.conditions = {behind};
+    EXPECT_EQ(dismiss(id).error().cure, "run on h3: grapevine dismiss " + id);
+    host(1).bulletin.conditions = {behind};
+    EXPECT_EQ(dismiss(id).value().unserved, Texts{"web"});
+}
+
 TEST_F(IncidentsTest, a_lookup_of_a_lost_primary_stands_under_the_death_of_its_host) {
     add(2, "db");
     add(3, "db");
