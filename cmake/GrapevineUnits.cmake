@@ -8,12 +8,16 @@ if(CMAKE_BUILD_TYPE STREQUAL "Develop" OR GRAPEVINE_SANITIZE OR GRAPEVINE_FUZZ)
   set(GRAPEVINE_ONE_LIBRARY ON)
 endif()
 
-# How the preset dev optimizes. With less inlining and a simpler choice of instructions, clang needs
-# a third less time than for plain -O1, and simulations take a fifth more.
+# How these presets optimize. With less inlining and a simpler choice of instructions, clang needs a
+# third less time than for plain -O1, and simulations take a fifth more.
 set(GRAPEVINE_QUICK_FLAGS -O1)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   list(APPEND GRAPEVINE_QUICK_FLAGS -mllvm=-inline-threshold=25 -mllvm=-inlinehint-threshold=25
-       -mllvm=-fast-isel -Xclang -disable-lifetime-markers)
+       -mllvm=-fast-isel)
+  # The address sanitizer needs these markers to find the use of a variable after its scope.
+  if(NOT GRAPEVINE_SANITIZE)
+    list(APPEND GRAPEVINE_QUICK_FLAGS -Xclang -disable-lifetime-markers)
+  endif()
 endif()
 
 # The units of the product. A source belongs to the first unit with a pattern that matches the start
@@ -38,11 +42,14 @@ function(grapevine_product_units)
     # The fuzz targets see the branches of what reads input from outside. Decoders get every check.
     set(fuzzed $<TARGET_PROPERTY:gv_fuzzed,INTERFACE_COMPILE_OPTIONS>)
     set(fewer_checks $<TARGET_PROPERTY:gv_fewer_checks,INTERFACE_COMPILE_OPTIONS>)
-    grapevine_unit(thrift FLAGS ${fuzzed} ${GRAPEVINE_THRIFT_FLAGS} OF wire/gossiperl/)
-    grapevine_unit(decoders FLAGS ${fuzzed} OF base/ wire/ crypto/ admission/ service/ dns/ xds/)
-    grapevine_unit(overlay FLAGS ${fuzzed} ${fewer_checks}
+    set(quick ${GRAPEVINE_QUICK_FLAGS})
+    grapevine_unit(thrift FLAGS ${quick} ${fuzzed} ${GRAPEVINE_THRIFT_FLAGS} OF wire/gossiperl/)
+    grapevine_unit(decoders FLAGS ${quick} ${fuzzed}
+                   OF base/ wire/ crypto/ admission/ service/ dns/ xds/)
+    grapevine_unit(overlay FLAGS ${quick} ${fuzzed} ${fewer_checks}
                    OF overlay/ gossiperl/ client/ storage/ sql/ status/)
-    grapevine_unit(machines FLAGS ${fewer_checks} OF protocol/ discovery/ control/ keeper/ sim/)
+    grapevine_unit(machines FLAGS ${quick} ${fewer_checks}
+                   OF protocol/ discovery/ control/ keeper/ sim/)
     grapevine_unit(daemon FLAGS -O0 ${fuzzed} ${fewer_checks} OF daemon/ api/)
     grapevine_unit(commands FLAGS -O0 ${fewer_checks} OF .)
   endif()
