@@ -215,9 +215,10 @@ finish_step() {
 # GoogleTest and pytest in a step. Prints nothing without such lines.
 sums_of_step() {
     awk -F '[ ,]+' '/^[0-9]+% tests passed, / { failed += $4; total += $9 }
-         /^\[=+\] [0-9]+ tests? from .* ran\./ { total += $2 }
-         /^\[  FAILED  \] .* \([0-9]+ ms\)$/ { failed++ }
-         /^\[  SKIPPED \] [0-9]+ tests?\.$/ { skipped += $4 }
+         /^\+ / { is_ctest = $2 == "ctest" } # It repeats the output of a failed GoogleTest.
+         !is_ctest && /^\[=+\] [0-9]+ tests? from .* ran\./ { total += $2 }
+         !is_ctest && /^\[  FAILED  \] .* \([0-9]+ ms\)$/ { failed++ }
+         !is_ctest && /^\[  SKIPPED \] [0-9]+ tests?\.$/ { skipped += $4 }
          /^[ \t]+[0-9]+ - .* \(Skipped\)$/ { skipped++ }
          /^(=+ )?[0-9]+ (passed|failed|skipped|deselected|error)/ {
              for (at = 2; at <= NF; at++) {
