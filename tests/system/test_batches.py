@@ -71,6 +71,17 @@ class Batches(unittest.TestCase):
         eventually(lambda: "d" in follower.payloads())
         self.assertEqual(follower.payloads(), ["a", "", "b", "c", "d"])
 
+    def test_subscribe_prints_the_lines_again_and_its_notices_elsewhere(self):
+        one, two = self.pair()
+        lines = "a\n\n\tb \x1b[0m \u00e4\n"
+        one.ok("publish", "--lines", "t", stdin=lines)
+        wanted = ("subscribe", "t", "--count", 3, "--from", "oldest")
+        self.assertEqual(two.ok(*wanted, "--lines"), lines)
+        code, out, error = two.run("subscribe", "--lines", "t", "-n", 3, "--cursor", "5f2c-1")
+        self.assertEqual((code, out), (0, lines))
+        self.assertRegex(error, "^missed: ")
+        self.assertEqual(two.run(*wanted, "--lines", "--json")[0], 2)
+
     @pytest.mark.smoke
     def test_lines_wait_while_the_daemon_restarts(self):
         one, two = self.pair()

@@ -53,6 +53,9 @@ struct Subscribe : OverlayCommand {
                     Choices{"oldest", "now"},
                     Excludes{"--cursor"}};
     NumberOption count{this, "-n,--count N", "End after so many events."};
+    Flag is_only_payloads{this, "--lines",
+                          "Print only each payload and a line feed; notices go to standard error.",
+                          Excludes{"--json"}};
     Deadline timeout{this,
                      "--give-up",
                      "End with exit code 5 if the count is not reached by then; 0s: never.",
@@ -134,8 +137,14 @@ private:
 
     /// Returns whether more events are wanted.
     bool show(std::string_view kind, const json::value& item) {
-        console.out << (*is_json ? json_line(json::serialize(item))
-                                 : line_of(kind, item, console.out_paint()));
+        if (!*is_only_payloads) {
+            console.out << (*is_json ? json_line(json::serialize(item))
+                                     : line_of(kind, item, console.out_paint()));
+        } else if (kind == "event") {
+            console.out << console.as_output(bytes_at(item, "payload")) << '\n';
+        } else {
+            console.err << line_of(kind, item, console.err_paint()) << std::flush;
+        }
         if (kind == "event") ++received_;
         return *count == 0 || received_ < *count;
     }
@@ -152,6 +161,7 @@ void add_subscribe(Commands& commands) {
   grapevine subscribe 'deploy.*' --from oldest
   grapevine subscribe --json --count 1 --timeout 30s deploy.finished
   grapevine subscribe --cursor 5f2c-1071           continue after this event
+  grapevine subscribe --lines numbers              the other end of publish --lines
 
 It outlasts restarts of the daemon, and prints each event once.)");
 }
