@@ -18,16 +18,28 @@ task_missing() {
     if is_all; then absent micromamba; fi
 }
 
-task_format() { tools && npx prettier --write --log-level warn src examples conformance; }
+# with_scripts TOOL OPTION...: for the JavaScript of the frameworks' tests and benchmark.
+with_scripts() (
+    cd ../.. && "$LIBRARY/node_modules/.bin/$1" "${@:2}" tests/frameworks/programs/*.js bench/*.js
+)
+
+task_format() {
+    tools
+    npx prettier --write --log-level warn src examples conformance
+    with_scripts prettier --write --log-level warn --print-width 100
+}
 
 task_lint() {
     tools
     npm run lint
+    with_scripts prettier --check --log-level warn --print-width 100
+    with_scripts eslint --config "$LIBRARY/eslint.config.js"
     # The package.json in the root of the repository must describe the same package.
     node -e 'const { deepEqual } = require("node:assert/strict");
         const [own, root] = [require("./package.json"), require("../../package.json")];
         const lifted = JSON.parse(JSON.stringify(root).replaceAll("./clients/typescript/", "./"));
-        for (const key of ["name", "version", "engines", "types", "exports", "browser"])
+        for (const key of ["name", "version", "engines", "types", "exports", "browser",
+            "typesVersions", "peerDependencies", "peerDependenciesMeta"])
             deepEqual(lifted[key], own[key]);
         deepEqual({ ...own.devDependencies, ...root.devDependencies }, own.devDependencies);'
 }

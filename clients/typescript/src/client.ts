@@ -59,6 +59,11 @@ export class Client extends Closable {
     return abortable(closed, signal);
   }
 
+  /** @internal Ends a `close` that waits for publishers, which then report their unsent events. */
+  _abandon(): void {
+    this.#session.close().catch(this.#session.onError);
+  }
+
   /** Waits until the daemon has all registrations and subscriptions of this client. */
   ready(options?: Abortable): Promise<void> {
     return this.#session.ready(this.#http.limits(options?.signal));
