@@ -3,6 +3,7 @@
 
 # Debian's Go comes first: it is the oldest that must work, and Debian's staticcheck needs it.
 if [[ -x /usr/lib/go/bin/go ]]; then export PATH=/usr/lib/go/bin:$PATH GOROOT=; fi
+USUAL_PROXY=${GOPROXY:-https://proxy.golang.org} # Only the provider needs other modules.
 export GOPROXY=off GOFLAGS=-buildvcs=false
 
 OLDEST_GO=1.19.9
@@ -19,9 +20,12 @@ task_format() { gofmt -w .; }
 
 task_lint() {
     if gofmt -d . | grep .; then return 1; fi
-    go vet ./...
-    # Debian has another name for it.
-    "$(command -v go-staticcheck || echo staticcheck)" ./...
+    local module
+    (cd openfeature && GOPROXY=$USUAL_PROXY go mod download)
+    for module in . openfeature; do
+        # Debian has another name for staticcheck.
+        (cd $module && go vet ./... && "$(command -v go-staticcheck || echo staticcheck)" ./...)
+    done
     if is_all; then
         GOOS=windows go build .
         GOOS=darwin go build .

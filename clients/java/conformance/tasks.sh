@@ -14,7 +14,7 @@ formatter() {
     [[ -f $jar ]] || maven "$PLUGINS:maven-dependency-plugin:3.8.1:copy" \
         "-Dartifact=com.google.googlejavaformat:google-java-format:$version:jar:all-deps" \
         "-DoutputDirectory=$TOOLS"
-    find . -name '*.java' -exec java "$QUICK" -jar "$jar" "$@" {} +
+    find . ../../tests/frameworks -name '*.java' -exec java "$QUICK" -jar "$jar" "$@" {} +
 }
 
 is_everything() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
@@ -48,9 +48,14 @@ task_lint() {
     version=$(sed -n '/>jackson-core</{n;s/[^0-9.]//gp}' pom.xml)
     local jackson=$TOOLS/m2/com/fasterxml/jackson/core/jackson-core/$version/jackson-core-$version.jar
     [[ -f $jackson ]] || maven "$PLUGINS:maven-dependency-plugin:3.8.1:resolve"
-    # The driver and the examples are in no module.
-    find . -name '*.java' ! -name module-info.java -exec \
-        javac "-J$QUICK" -Werror -Xlint:all -Xdoclint:all,-missing -cp "$jackson" -d "$OUTSIDE" {} +
+    version=$(sed -n '/>sdk</{n;s/[^0-9.]//gp}' openfeature/pom.xml)
+    local sdk=$TOOLS/sdk-$version.jar
+    [[ -f $sdk ]] || maven "$PLUGINS:maven-dependency-plugin:3.8.1:copy" \
+        "-Dartifact=dev.openfeature:sdk:$version" "-DoutputDirectory=$TOOLS"
+    # The driver and the examples are in no module. The SDK has annotations whose classes it lacks.
+    find . ../../tests/frameworks -name '*.java' ! -name module-info.java -exec \
+        javac "-J$QUICK" -Werror -Xlint:all,-classfile -Xdoclint:all,-missing \
+        -cp "$jackson:$sdk" -d "$OUTSIDE" {} +
 }
 
 task_install() {
