@@ -5,9 +5,9 @@
 DEFAULT_STEPS=(layers build unit web system clients simulated)
 CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan lint
     heavy year mutations)
-NAMED_STEPS=(unit-gcc tsan libraries platforms install old-programs calls site consul-clients
-    grpc-clients containers pipeline pipeline-hosts deploys setup alerts provisioning endurance
-    other-builds upgrades arm benchmarks determinism asan-simulated year-admission seeds)
+NAMED_STEPS=(unit-gcc tsan libraries platforms install old-programs calls frameworks site
+    consul-clients grpc-clients containers pipeline pipeline-hosts deploys setup alerts provisioning
+    endurance other-builds upgrades arm benchmarks determinism asan-simulated year-admission seeds)
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' sanitizers lint other-builds'
@@ -341,7 +341,7 @@ step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
 step_lint-libraries() {
     GRAPEVINE_CLIENTS=all test_libraries --only-lint
     # Without go vet, which would download and compile the clients of NATS and etcd.
-    if gofmt -d bench 2>&1 | grep .; then return 1; fi
+    if gofmt -d bench tests/frameworks 2>&1 | grep .; then return 1; fi
 }
 step_mono() { test_libraries --no-lint csharp; }
 
@@ -372,6 +372,12 @@ step_calls() {
     need_root
     use_program
     GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} JOBS=$JOBS run_pytest -s tests/calls
+}
+
+step_frameworks() {
+    use_program
+    use_memory_for_files
+    run_pytest -n $((JOBS + 1)) -rA tests/frameworks
 }
 
 # The clients of Consul that take minutes to fetch, build or run, and Consul itself.
@@ -538,10 +544,11 @@ need_consul_clients() {
     exit 3
 }
 
-need_grpc_clients() {
+# need_new_go STEP
+need_new_go() {
     need_packages clients
     go -C tests/clients/grpc-go list -m >/dev/null && return
-    say_error "grpc-clients needs Go 1.26 or later on the path: see https://go.dev/dl/"
+    say_error "$1 needs Go 1.26 or later on the path: see https://go.dev/dl/"
     exit 3
 }
 
@@ -562,7 +569,7 @@ need_for_steps() {
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
-            mono | pipeline | calls) sections+=(clients) ;;
+            mono | pipeline | calls | frameworks) sections+=(clients) ;;
             *libraries) sections+=(lint clients libraries) ;;
             old-programs) sections+=(clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
@@ -582,7 +589,8 @@ need_for_steps() {
     need_dev_packages "${sections[@]}"
     need_npm
     [[ " $* " != *" consul-clients "* ]] || need_consul_clients
-    [[ " $* " != *" grpc-clients "* ]] || need_grpc_clients
+    [[ " $* " != *" grpc-clients "* ]] || need_new_go grpc-clients
+    [[ " $* " != *" frameworks "* ]] || need_new_go frameworks
     [[ " $* " != *" benchmarks "* ]] || go -C bench/throughput list -m >/dev/null || {
         say_error "benchmarks needs Go 1.26 or later on the path: see https://go.dev/dl/"
         exit 3
