@@ -227,8 +227,7 @@ class ClusterLink {
         for await (const item of this.#subscription) this.#handle(item);
       } catch (refusal) {
         if (this.isClosed) return;
-        // The client has logged a refused token.
-        if (this.#subscription) this.#report(refusal);
+        this.#report(refusal);
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS).unref());
       }
     }
