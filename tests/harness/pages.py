@@ -12,6 +12,9 @@ import subprocess
 import textwrap
 
 KINDS = ("sh", "toml", "json", "output", "text")
+_LANGUAGES = ("python", "js", "go", "java")
+# test_state_following.py and tests/frameworks run the programs of these pages.
+_PAGES_WITH_PROGRAMS = ("guide/state.md", "guide/frameworks.md", "README.md")
 
 _FENCE = re.compile(r"^( *)```(\S*)$")
 _HIDDEN = re.compile(r"<!-- shown by: (.*?) -->")
@@ -71,8 +74,8 @@ def read_examples(page: str, text: str) -> list[Example]:
         begin = end = number
         if fence := _FENCE.match(line):
             begin, kind = number + 1, fence[2] or "output"
-            if kind == "python" and str(page).endswith("guide/state.md"):
-                kind = "text"  # test_state_following.py runs these blocks.
+            if kind in _LANGUAGES and str(page).endswith(_PAGES_WITH_PROGRAMS):
+                kind = "text"
             if kind not in KINDS:
                 raise ValueError(f"{page}:{begin}: the tag of a block is one of {KINDS}: {kind}")
             end = begin

@@ -102,6 +102,7 @@ BEFORE = {
                                         'zone_label = "dc"', True),
     "docs/guide/deploys.md": Before(),
     "docs/guide/events.md": Before(),
+    "docs/guide/frameworks.md": Before(),
     "docs/guide/handlers.md": Before(),
     "docs/guide/keys.md": Before("prod"),
     "docs/guide/lab.md": Before(),
