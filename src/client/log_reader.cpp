@@ -207,30 +207,37 @@ void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {
 }
 
 void LogReader::take_gap(WallTime seen_at, Gap gap) {
-    const bool is_noticed = gap.existed_at < noticed_until_;
-    const Position position = gap.is_by_restart ? Position::due : Position::doubtful;
-    if (gap.kind == Gap::Kind::broken) {
-        const control::EventId known = break_of(gap.publisher, gap.epoch);
-        if (has_sequences() && cursor_.pass(known) > 0) return;
-        withhold(known, position);
-        if (!is_noticed) emit(Missed{Missed::Cause::publisher_restart});
-        return;
-    }
-    const control::EventId last{gap.publisher, gap.epoch, gap.last, gap.channel};
+    const control::EventId last =
+        gap.kind == Gap::Kind::broken
+            ? break_of(gap.publisher, gap.epoch)
+            : control::EventId{gap.publisher, gap.epoch, gap.last, gap.channel};
     const std::uint64_t before = has_sequences() ? cursor_.pass(last) : 0;
-    if (before >= gap.last) return;
-    if (gap.existed_at < began_at_) return withhold(last, Position::due);
-    if (before > 0) gap.first = before + 1;
-    if (before > 0 || gap.kind == Gap::Kind::lost) return emit_gap(seen_at, gap);
-    if (is_noticed) return withhold(last, position);
-    if (gap.kind == Gap::Kind::ended) {
-        position_ = std::max(position_, position);
-        gap.is_by_restart = true;
-        return emit_gap(seen_at, gap);
+    const GapNotice notice = notice_for({.kind = gap.kind,
+                                         .is_by_restart = gap.is_by_restart,
+                                         .passed = before >= last.sequence ? GapCase::Passed::all
+                                                   : before > 0            ? GapCase::Passed::some
+                                                                           : GapCase::Passed::none,
+                                         .is_before_begin = gap.existed_at < began_at_,
+                                         .is_before_notice = gap.existed_at < noticed_until_});
+    position_ = std::max(position_, notice.position);
+    switch (notice.item) {
+        case GapNotice::Item::none:
+            if (notice.position != Position::told) cursor_.hold_back(last);
+            return;
+        case GapNotice::Item::gap_by_restart:
+            gap.is_by_restart = true;
+            return emit_gap(seen_at, gap);
+        case GapNotice::Item::gap:
+            if (before > 0) gap.first = before + 1;
+            return emit_gap(seen_at, gap);
+        case GapNotice::Item::publisher_restart:
+            cursor_.hold_back(last);
+            return emit(Missed{Missed::Cause::publisher_restart});
+        case GapNotice::Item::late_contact:
+            cursor_.hold_back(last);
+            noticed_until_ = log_->now();
+            return emit(Missed{Missed::Cause::late_contact});
     }
-    cursor_.hold_back(last);
-    noticed_until_ = log_->now();
-    emit(Missed{Missed::Cause::late_contact});
 }
 
 void LogReader::withhold(const control::EventId& id, Position position) {

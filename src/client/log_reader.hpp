@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/gap_notice.hpp"
 #include "client/session_cursor.hpp"
 #include "client/topic_pattern.hpp"
 #include "control/log.hpp"
@@ -46,25 +47,13 @@ struct Missed {
 /// reader gets `missed`, and then the log from its oldest item. With `Memory::sequences`, the
 /// events that it has had are left out, and those that it can no longer get are a gap.
 ///
-/// *Marks* (protocol/events/stream_marks.hpp) are events that this daemon will never have:
-///
-///     the reader has passed them                        nothing
-///     it has passed earlier events of their stream      gap
-///     they existed before it began, or before a missed  nothing, but a doubtful position
-///     their publisher has named its last event          gap
-///     otherwise                                         missed
+/// *Marks* (protocol/events/stream_marks.hpp) are events that this daemon will never have.
+/// `notice_for` in gap_notice.hpp decides whether a mark or a gap is a loss for this reader.
 class LogReader {
 public:
     /// What its cursors contain besides the position.
     enum class Memory : std::uint8_t { nothing, sequences };
-    /// Whether the subscriber should get the whole cursor soon, since it has moved without an item.
-    enum class Position : std::uint8_t {
-        told,
-        due,
-        /// It has moved over events from before the daemon's start that the cursor did not name.
-        /// A subscriber that is older than the daemon has lost them.
-        doubtful,
-    };
+    using Position = ReaderPosition;
     /// The arguments are valid during the call. With sequences, `cursor` has only what has changed.
     class Sink {
     public:
