@@ -4,7 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/bits"
 	"strconv"
+	"strings"
+	"sync"
 )
 
 // The format and these limits are those of docs/reference/batches.md.
@@ -44,16 +47,47 @@ func (e entries) areWhole() bool {
 	return len(e) == 0
 }
 
+// spareEntries has the memory of batches that were sent or delivered, by the power of two of its
+// size. Without it, a busy stream would spend most of its time in the collector.
+var spareEntries [22]sync.Pool
+
+// spareBytesMin is the size below which an allocation costs less than the pool.
+const spareBytesMin = 2 << 10
+
+// newEntries returns an empty batch with room for at least size bytes.
+func newEntries(size int) entries {
+	class := bits.Len(uint(size - 1))
+	if size < spareBytesMin || class >= len(spareEntries) {
+		return make(entries, 0, size)
+	}
+	if spare, isFound := spareEntries[class].Get().(*entries); isFound {
+		return *spare
+	}
+	return make(entries, 0, 1<<class)
+}
+
+// recycle needs a batch that nothing refers to any more.
+func (e entries) recycle() {
+	if class := bits.Len(uint(cap(e))) - 1; cap(e) >= spareBytesMin && class < len(spareEntries) {
+		e = e[:0]
+		spareEntries[class].Put(&e)
+	}
+}
+
 // receivedBatch is an item "batch", and how far the application has read it.
 type receivedBatch struct {
 	*wireItem
 	passed             uint64 // The number of entries before the unread ones.
 	idPrefix, idSuffix string
+	ids                string // The ids of the next entries, which share one allocation.
+	whole              entries
+	isShared           bool // The application has a payload that points into the batch.
 	lastTopic          string
 }
 
 func newReceivedBatch(wire *wireItem) *receivedBatch {
-	b := &receivedBatch{wireItem: wire, idPrefix: fmt.Sprintf("%s-%d-", wire.Publisher, wire.Epoch)}
+	b := &receivedBatch{wireItem: wire, whole: wire.unread}
+	b.idPrefix = wire.Publisher + "-" + strconv.FormatUint(uint64(wire.Epoch), 10) + "-"
 	if wire.Channel != 0 {
 		b.idSuffix = fmt.Sprint("-", wire.Channel)
 	}
@@ -61,7 +95,7 @@ func newReceivedBatch(wire *wireItem) *receivedBatch {
 }
 
 // event makes the item for the first unread entry.
-func (b *receivedBatch) event(topic, payload []byte) Item {
+func (b *receivedBatch) event(id string, topic, payload []byte) Item {
 	if string(topic) != b.lastTopic {
 		b.lastTopic = string(topic)
 	}
@@ -70,11 +104,26 @@ func (b *receivedBatch) event(topic, payload []byte) Item {
 		own := make([]byte, len(payload))
 		copy(own, payload)
 		payload = own
+	} else {
+		b.isShared = true
 	}
-	var room [64]byte
-	sequence := b.Sequence + b.passed
-	id := append(strconv.AppendUint(append(room[:0], b.idPrefix...), sequence, 10), b.idSuffix...)
-	return Event{string(id), b.lastTopic, payload, b.Publisher, sequence, b.PublishedAtMs}
+	return Event{id, b.lastTopic, payload, b.Publisher, b.Sequence + b.passed, b.PublishedAtMs}
+}
+
+// nextID must be called once for each entry, in order.
+func (b *receivedBatch) nextID() (id string) {
+	if b.ids == "" {
+		const idsAtOnce = 8
+		var room [idsAtOnce * 56]byte
+		ids := room[:0]
+		for index := uint64(0); index < idsAtOnce; index++ {
+			ids = strconv.AppendUint(append(ids, b.idPrefix...), b.Sequence+b.passed+index, 10)
+			ids = append(append(ids, b.idSuffix...), ',')
+		}
+		b.ids = string(ids)
+	}
+	id, b.ids, _ = strings.Cut(b.ids, ",")
+	return id
 }
 
 // cursor has the changes that the passed entries have made.

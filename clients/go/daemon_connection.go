@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -22,6 +23,14 @@ func (c *daemonConnection) Write(data []byte) (int, error) {
 	count, err := c.Conn.Write(data)
 	wasSent.Store(count == len(data))
 	return count, err
+}
+
+// ReadFrom writes the body of a request. Without it, net/http would allocate a buffer for each
+// request, and write a batch in four parts.
+func (c *daemonConnection) ReadFrom(body io.Reader) (int64, error) {
+	room := newEntries(batchBytesMax)
+	defer room.recycle()
+	return io.CopyBuffer(struct{ io.Writer }{c}, body, room[:batchBytesMax])
 }
 
 // daemonDialer also starts TLS, so that the alerts of TLS do not count as writes of a request.

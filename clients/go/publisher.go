@@ -133,7 +133,7 @@ func (p *Publisher) batchWithRoom(size int) *outgoingBatch {
 			size = used // The next batch will probably be as large, and growing would copy it.
 		}
 	}
-	p.buffer = append(p.buffer, outgoingBatch{entries: make(entries, 0, size)})
+	p.buffer = append(p.buffer, outgoingBatch{entries: newEntries(size)})
 	return &p.buffer[len(p.buffer)-1]
 }
 
@@ -166,6 +166,9 @@ func (p *Publisher) send(batch outgoingBatch) error {
 		case refused.Status == 400, refused.Status == 403, refused.Status == 413,
 			refused.Status == 422: // A wrong event must cost only itself.
 		default:
+			if err == nil {
+				batch.entries.recycle() // The daemon has read all of it.
+			}
 			if p.settle(batch.count, err); isAway {
 				return err
 			}

@@ -59,7 +59,7 @@ func (s *session) follow() error {
 	}
 	defer body.Close()
 	opened := &stream{life: ctx, cut: cut, body: body, silence: silence, openedAt: time.Now()}
-	opened.input = bufio.NewReaderSize(opened, 64<<10)
+	opened.input = bufio.NewReaderSize(opened, 8<<10) // A larger batch is read past it, without a copy.
 	for {
 		line, err := opened.readLine()
 		if err == nil && bytes.HasPrefix(line, []byte("data: ")) {
@@ -92,7 +92,12 @@ func (s *stream) readBatch(size int) (entries, error) {
 	if size <= 0 || size > lineBytesMax {
 		return nil, errMalformedBatch
 	}
-	batch := make(entries, size)
+	var batch entries
+	if size > batchBytesMax {
+		batch = make(entries, size) // It is one event, whose payload the application keeps.
+	} else {
+		batch = newEntries(size)[:size]
+	}
 	if _, err := io.ReadFull(s.input, batch); err != nil {
 		return nil, errStreamLost
 	}

@@ -126,10 +126,13 @@ func (s *Subscription) deliver() {
 func (s *Subscription) deliverBatch(b *receivedBatch) {
 	for ended := s.life.Done(); len(b.unread) > 0; b.passed++ {
 		topic, payload, rest := b.unread.cut()
-		if len(topic) > 0 && !s.handOver(b.event(topic, payload), b, ended) {
+		if id := b.nextID(); len(topic) > 0 && !s.handOver(b.event(id, topic, payload), b, ended) {
 			break
 		}
 		b.unread = rest
+	}
+	if b.unread = nil; !b.isShared {
+		b.whole.recycle()
 	}
 	s.read(func() {
 		s.unread[0].cursor = b.cursor()
