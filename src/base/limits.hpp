@@ -96,6 +96,16 @@ inline constexpr std::size_t kRotationWithoutMax = 64;
 /// Seeds of one overlay.
 /// At the limit: refused.
 inline constexpr std::size_t kSeedsMax = 64;
+/// Events of one run, which travels and is kept as one item. A reader that wants JSON gets them all
+/// in one turn.
+/// At the limit: a new run begins.
+inline constexpr std::size_t kRunEventsMax = 256;
+/// The payload of an event that shares its run with others: as much as is pushed in datagrams.
+/// At the limit: the event is a run of its own.
+inline constexpr std::size_t kRunPayloadBytesMax = std::size_t{15} * 1024;
+/// Bytes of a run of several events: those of a whole batch.
+/// At the limit: a new run begins.
+inline constexpr std::size_t kRunBytesMax = std::size_t{128} * 1024;
 /// A datagram of the old protocol is whatever UDP carries.
 inline constexpr std::size_t kOldDatagramBytesMax = 65'507;
 /// Names, ids, secrets, event types and addresses in messages.

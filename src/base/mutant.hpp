@@ -42,46 +42,50 @@ enum class Mutant : std::uint8_t {
     forget_open_stream,        ///< Events: do not store that a stream has begun.
     end_never_known,           ///< Events: a clean stop does not store its last sequence.
     repeat_after_restart,      ///< Readers: deliver the events that the cursor has passed.
-    keep_every_link,           ///< Tree: never report unneeded copies to their sender.
-    graft_nobody,              ///< Tree: request missing events, but leave the tree broken.
-    try_as_no_canary,          ///< Roll-outs: all members apply the canaries' settings.
-    trust_the_setting,         ///< Roll-outs: a canary does not check its health.
-    prove_at_once,             ///< Roll-outs: go on before the canaries had their time.
-    trust_own_clock,           ///< Clocks: never ask other members for the time.
-    keep_dates_ahead,          ///< Shared state: cells that are dated ahead keep their date.
-    no_outside_vote,           ///< Zones: do not probe the suspects of other zones.
-    ignore_the_census,         ///< Summaries: exchange and accept rows of any zone.
-    keep_dead_zones,           ///< Summaries: a zone without members stays until its row is old.
-    renew_changed_rows,        ///< Summaries: take the time of a changed row, but not its values.
-    trust_every_run,           ///< Estimates: give a value although members or amounts were lost.
-    dead_own_keys,             ///< Owners: dead members take part.
-    constant_fingerprint,      ///< Owners: different members give the same fingerprint.
-    never_republish,           ///< Services: write only what has changed on this host.
-    keep_old_members,          ///< Services: keep the members of before a restart of the overlay.
-    drop_early_statuses,       ///< Services: drop statuses that arrive before their instances.
-    store_keeps_replaced,      ///< Services: a file does not replace the stored registration.
-    answer_after_leave,        ///< Services: keep answering after the overlay has ended.
-    forget_hosts,              ///< Services: store nothing about other hosts.
-    grace_for_witnesses,       ///< Services: a restart counts only where its farewell was seen.
-    restart_ttl,               ///< Services: a time-to-live starts again with the daemon.
-    hear_any_sender,           ///< Admission: accept data from every holder of the overlay's key.
-    send_unpaired,             ///< Admission: seal first datagrams with the overlay's key.
-    believe_any_record,        ///< Admission: accept the records that members pass on.
-    count_any_voter,           ///< Admission: take the key of a voter from its own packet.
-    copy_for_anybody,          ///< Admission: the overlay's key opens a copy of the map.
-    list_any_service,          ///< Admission: hide no entry from the catalogue.
-    forget_rulings,            ///< Admission: a restart loses the rulings.
-    forget_uses,               ///< Admission: a restart loses the uses of tickets.
-    void_before_grants,        ///< Admission: void passes before their hosts are confirmed.
-    forget_passes,             ///< Admission: forget the valid pass of a host that is away.
-    copy_keeps_identity,       ///< Admission: of two twins, the one that started first keeps it.
-    old_reforward,             ///< Old protocol: pass messages of one daemon on to the others.
-    old_ask_for_events,        ///< Old protocol: subscribe to member events at other daemons.
-    old_forget_ids,            ///< Old protocol: every copy of a message is a new message.
-    old_believe_hearsay,       ///< Old protocol: read the times of others on the sender's clock.
-    old_ask_nobody,            ///< Old protocol: do not probe silent members.
-    old_serve_the_gone,        ///< Old protocol: keep sending to removed members.
-    old_answer_any_flood,      ///< Old protocol: no rate limit per host.
+    cut_run_late,              ///< Runs: datagrams carry the next event of a run instead.
+    feed_whole_run,        ///< Feeds: the source sends a run from its start, under a later number.
+    feed_never_stalls,     ///< Feeds: a receiver waits for a silent connection for ever.
+    feed_keeps_runs,       ///< Feeds: live runs are neither forwarded nor announced.
+    keep_every_link,       ///< Tree: never report unneeded copies to their sender.
+    graft_nobody,          ///< Tree: request missing events, but leave the tree broken.
+    try_as_no_canary,      ///< Roll-outs: all members apply the canaries' settings.
+    trust_the_setting,     ///< Roll-outs: a canary does not check its health.
+    prove_at_once,         ///< Roll-outs: go on before the canaries had their time.
+    trust_own_clock,       ///< Clocks: never ask other members for the time.
+    keep_dates_ahead,      ///< Shared state: cells that are dated ahead keep their date.
+    no_outside_vote,       ///< Zones: do not probe the suspects of other zones.
+    ignore_the_census,     ///< Summaries: exchange and accept rows of any zone.
+    keep_dead_zones,       ///< Summaries: a zone without members stays until its row is old.
+    renew_changed_rows,    ///< Summaries: take the time of a changed row, but not its values.
+    trust_every_run,       ///< Estimates: give a value although members or amounts were lost.
+    dead_own_keys,         ///< Owners: dead members take part.
+    constant_fingerprint,  ///< Owners: different members give the same fingerprint.
+    never_republish,       ///< Services: write only what has changed on this host.
+    keep_old_members,      ///< Services: keep the members of before a restart of the overlay.
+    drop_early_statuses,   ///< Services: drop statuses that arrive before their instances.
+    store_keeps_replaced,  ///< Services: a file does not replace the stored registration.
+    answer_after_leave,    ///< Services: keep answering after the overlay has ended.
+    forget_hosts,          ///< Services: store nothing about other hosts.
+    grace_for_witnesses,   ///< Services: a restart counts only where its farewell was seen.
+    restart_ttl,           ///< Services: a time-to-live starts again with the daemon.
+    hear_any_sender,       ///< Admission: accept data from every holder of the overlay's key.
+    send_unpaired,         ///< Admission: seal first datagrams with the overlay's key.
+    believe_any_record,    ///< Admission: accept the records that members pass on.
+    count_any_voter,       ///< Admission: take the key of a voter from its own packet.
+    copy_for_anybody,      ///< Admission: the overlay's key opens a copy of the map.
+    list_any_service,      ///< Admission: hide no entry from the catalogue.
+    forget_rulings,        ///< Admission: a restart loses the rulings.
+    forget_uses,           ///< Admission: a restart loses the uses of tickets.
+    void_before_grants,    ///< Admission: void passes before their hosts are confirmed.
+    forget_passes,         ///< Admission: forget the valid pass of a host that is away.
+    copy_keeps_identity,   ///< Admission: of two twins, the one that started first keeps it.
+    old_reforward,         ///< Old protocol: pass messages of one daemon on to the others.
+    old_ask_for_events,    ///< Old protocol: subscribe to member events at other daemons.
+    old_forget_ids,        ///< Old protocol: every copy of a message is a new message.
+    old_believe_hearsay,   ///< Old protocol: read the times of others on the sender's clock.
+    old_ask_nobody,        ///< Old protocol: do not probe silent members.
+    old_serve_the_gone,    ///< Old protocol: keep sending to removed members.
+    old_answer_any_flood,  ///< Old protocol: no rate limit per host.
     count_,
 };
 

@@ -31,8 +31,9 @@ std::size_t cost_of_member(const control::MemberView& member) {
 
 struct CostOf {
     std::size_t operator()(const LogItem::Event& event) const {
-        const std::size_t payload = event.payload ? event.payload->size() : 0;
-        return event.publisher.size() + event.topic.size() + payload;
+        // The fixed cost of an item includes the head of its first entry.
+        const std::size_t bytes = std::max(event.entries.view().size(), BatchEntry::kHeadBytes);
+        return event.publisher.size() + bytes - BatchEntry::kHeadBytes;
     }
     std::size_t operator()(const LogItem::Gap& gap) const { return gap.publisher.size(); }
     std::size_t operator()(const LogItem::Member& change) const {
@@ -72,14 +73,17 @@ struct CostOf {
     }
 };
 
-/// `previous` is that of a dropped event, or null.
-std::shared_ptr<const Bytes> copy_of_payload(const std::shared_ptr<const Bytes>& payload,
-                                             std::shared_ptr<const Bytes> previous) {
-    if (!payload || payload->size() > kCopiedPayloadBytes) return payload;
-    // Room that stays unused is not in the cost of an item, so there must not be much.
-    const bool fits = previous.use_count() == 1 && previous->capacity() <= 2 * payload->size() + 64;
-    if (!fits) return std::make_shared<Bytes>(*payload);
-    *std::const_pointer_cast<Bytes>(previous) = *payload;
+/// Shares or copies the entries of a run. `previous` are those of a dropped event, or null.
+std::shared_ptr<const Bytes> bytes_to_keep(const std::shared_ptr<const Bytes>& bytes,
+                                           std::shared_ptr<const Bytes> previous) {
+    if (!bytes) return nullptr;
+    // Room that stays unused is not in the cost of an item, so there must not be much. A run that
+    // was joined from single events has grown by doubling.
+    if (bytes->size() > kCopiedEntriesBytes)
+        return bytes->capacity() <= bytes->size() / 4 * 5 ? bytes : std::make_shared<Bytes>(*bytes);
+    const bool fits = previous.use_count() == 1 && previous->capacity() <= 2 * bytes->size() + 64;
+    if (!fits) return std::make_shared<Bytes>(*bytes);
+    *std::const_pointer_cast<Bytes>(previous) = *bytes;
     return previous;
 }
 
@@ -98,7 +102,7 @@ bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filt
             bool has_topics) {
     return std::visit(
         Overloaded{[&](const LogItem::Event& event) {
-                       return has_topics && (event.is_run() || has_topic(filter, event.topic));
+                       return has_topics && (event.is_run() || has_topic(filter, event.topic()));
                    },
                    [&](const LogItem::Gap&) { return has_topics; },
                    [&](const LogItem::Record&) { return filter.with_records; },
@@ -176,13 +180,11 @@ EventLog::Item EventLog::copy_of_event(const LogItem& item) {
     auto copy = std::const_pointer_cast<LogItem>(std::move(spare_.back()));
     spare_.pop_back();
     auto& event = std::get<LogItem::Event>(copy->what);
-    auto previous = std::move(event.payload);
+    auto previous = std::move(event.entries.bytes);
     copy->offset = item.offset;
     copy->seen_at = item.seen_at;
     event = std::get<LogItem::Event>(item.what);
-    // The buffer of a run has grown by doubling, and unused room is not in the cost of an item.
-    event.payload = event.is_run() ? std::make_shared<Bytes>(*event.payload)
-                                   : copy_of_payload(event.payload, std::move(previous));
+    event.entries.bytes = bytes_to_keep(event.entries.bytes, std::move(previous));
     return copy;
 }
 
@@ -259,8 +261,7 @@ void EventLog::release(Entry entry) {
     if (share->second == 0) publisher_bytes_.erase(share);
     Item& item = std::get<Item>(entry.held);
     if (item.use_count() > 1 || spare_.size() == kSpareEventsMax) return;
-    if (!event->payload || event->payload->size() <= kCopiedPayloadBytes)
-        spare_.push_back(std::move(item));
+    if (event->entries.view().size() <= kCopiedEntriesBytes) spare_.push_back(std::move(item));
 }
 
 class EventLog::PageFiller {
@@ -301,9 +302,9 @@ private:
     }
 
     bool take_singly(const LogItem& run) {
-        Reader batch(*std::get<LogItem::Event>(run.what).payload);
-        for (std::uint32_t index = 0; !batch.at_end(); ++index) {
-            const BatchEntry entry = read_batch_entry(batch).value();
+        ByteView batch = std::get<LogItem::Event>(run.what).entries.view();
+        for (std::uint32_t index = 0; !batch.empty(); ++index) {
+            const BatchEntry entry = pop_entry(batch);
             if (run.offset + index < page_.next) continue;
             if (has_topic(filter_, entry.topic)) {
                 if (!reserve(1, kItemOverheadBytes + entry.size())) return false;

@@ -117,7 +117,7 @@ private:
         /// The offset after it.
         [[nodiscard]] std::uint64_t end() const {
             const control::LogItem::Event* const run = event();
-            return offset + (run != nullptr ? run->count : 1);
+            return offset + (run != nullptr ? run->entries.count : 1);
         }
     };
     class PageFiller;
@@ -158,9 +158,9 @@ private:
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();
 };
 
-/// A payload up to this size is copied, so that the protocol and the log can each reuse the memory
-/// of an event that they drop. A larger one is shared.
-inline constexpr std::size_t kCopiedPayloadBytes = 1024;
+/// The entries of a run are copied up to this size, so that the protocol and the log can each reuse
+/// the memory of an event that they drop. Larger ones are shared.
+inline constexpr std::size_t kCopiedEntriesBytes = 1024 + BatchEntry::kHeadBytes + kTopicBytesMax;
 
 /// The memory of an item: its texts and payload, and a fixed amount for the structures around them.
 std::size_t cost_of(const control::LogItem& item);

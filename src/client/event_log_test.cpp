@@ -20,9 +20,8 @@ Instant at(Duration since_start) {
 }
 
 LogItem event(std::string topic, std::size_t size = 10, std::uint64_t sequence = 1) {
-    LogItem::Event what{"00000000000000aa", 1,
-                        sequence,           WallTime{7},
-                        std::move(topic),   std::make_shared<const Bytes>(size)};
+    LogItem::Event what{"00000000000000aa", 1, sequence, WallTime{7},
+                        SharedBatch::of({topic, Bytes(size)})};
     return {0, WallTime{8}, std::move(what)};
 }
 LogItem gap() {
@@ -296,28 +295,31 @@ TEST(EventLog, reuses_the_memory_of_dropped_events_but_not_what_a_reader_holds) 
     log.append(at(0s), event("held", 10, 1));
     const Log::Page held = log.read(1, all(), kMany, kMany);
     log.append(at(0s), event("payload", 11, 2));
-    const auto payload = event_at(log.read(1, all(), kMany, kMany), 0).payload;
+    const auto payload = event_at(log.read(1, all(), kMany, kMany), 0).entries;
     std::set<const LogItem*> places;
     for (std::uint64_t sequence = 3; sequence < 100; ++sequence) {
         log.append(at(0s), event("t", 12, sequence));
         const Log::Page page = log.read(1, all(), kMany, kMany);
         EXPECT_EQ(event_at(page, 0).sequence, sequence);
-        EXPECT_EQ(event_at(page, 0).payload->size(), 12U);
+        EXPECT_EQ(event_at(page, 0).payload().size(), 12U);
         places.insert(page.items.at(0).get());
     }
     EXPECT_EQ(places.size(), 2U);
-    EXPECT_EQ(event_at(held, 0).topic, "held");
-    EXPECT_EQ(payload->size(), 11U);
+    EXPECT_EQ(event_at(held, 0).topic(), "held");
+    EXPECT_EQ(payload.front().payload.size(), 11U);
     log.check_invariants();
 }
 
 TEST(EventLog, copies_a_small_payload_and_shares_a_larger_one) {
     EventLog log({}, "aa");
-    std::vector items{event("t", kCopiedPayloadBytes), event("t", kCopiedPayloadBytes + 1)};
+    const std::size_t size = kCopiedEntriesBytes - BatchEntry::kHeadBytes - 1;
+    std::vector items{event("t", size), event("t", size + 1)};
     log.append(at(0s), items);
     const Log::Page page = log.read(1, all(), kMany, kMany);
-    EXPECT_NE(event_at(page, 0).payload, std::get<LogItem::Event>(items[0].what).payload);
-    EXPECT_EQ(event_at(page, 1).payload, std::get<LogItem::Event>(items[1].what).payload);
+    EXPECT_NE(event_at(page, 0).entries.bytes,
+              std::get<LogItem::Event>(items[0].what).entries.bytes);
+    EXPECT_EQ(event_at(page, 1).entries.bytes,
+              std::get<LogItem::Event>(items[1].what).entries.bytes);
 }
 
 TEST(EventLog, a_batch_wakes_once_unless_a_reader_would_miss_a_part) {

@@ -15,11 +15,12 @@ namespace {
 
 using control::LogItem;
 
-LogItem::Event single(std::uint64_t sequence, std::string topic, std::size_t bytes) {
-    return {
-        "00000000000000aa", 1,
-        sequence,           {},
-        std::move(topic),   std::make_shared<Bytes>(bytes, static_cast<std::uint8_t>(sequence))};
+LogItem::Event single(std::uint64_t sequence, std::string_view topic, std::size_t bytes) {
+    return {"00000000000000aa",
+            1,
+            sequence,
+            {},
+            SharedBatch::of({topic, Bytes(bytes, static_cast<std::uint8_t>(sequence))})};
 }
 
 /// Appends the events as runs that are as long as possible.
@@ -27,7 +28,7 @@ void append_runs(EventLog& log, const std::vector<LogItem::Event>& events) {
     std::vector<LogItem> items;
     for (const LogItem::Event& event : events) {
         if (items.empty() ||
-            !extend_run(std::get<LogItem::Event>(items.back().what), {event.topic, *event.payload}))
+            !extend_run(std::get<LogItem::Event>(items.back().what), event.entries.front()))
             items.push_back({0, {}, event});
     }
     std::erase_if(items, [&](const LogItem& item) { return log.is_repeated(item); });
@@ -40,7 +41,8 @@ struct Story final : LogReader::Sink {
     void take(const LogItem& item, std::string_view cursor) override {
         kept.merge(cursor);
         const auto* const event = std::get_if<LogItem::Event>(&item.what);
-        lines.emplace_back(kept.text(), event ? event->topic + to_hex(*event->payload) : "gap");
+        lines.emplace_back(kept.text(),
+                           event ? std::string(event->topic()) + to_hex(event->payload()) : "gap");
     }
     void take(const Missed& missed, std::string_view /*cursor*/) override {
         lines.emplace_back("missed", std::to_string(missed.count.value_or(0)));
@@ -109,7 +111,7 @@ TEST(EventRun, ends_at_its_limits) {
         LogItem::Event run = single(1, "abc", bytes);
         const Bytes payload(bytes);
         while (extend_run(run, {"abc", payload})) continue;
-        return run.count;
+        return run.entries.count;
     };
     EXPECT_EQ(longest(0), kRunEventsMax);
     EXPECT_EQ(longest(1016), kRunBytesMax / 1024);
@@ -128,6 +130,13 @@ TEST(EventRun, a_reader_that_is_overrun_gets_the_exact_number) {
     EXPECT_EQ(story[0].second, "511");
     EXPECT_EQ(story[1].first, "at:life-513,00000000000000aa-1-0:512");
     EXPECT_EQ(log->overrun_count(), 511U);
+}
+
+TEST(EventRun, a_message_of_gossiperl_keeps_a_topic_that_no_batch_could_hold) {
+    const std::string topic(kOldTextBytesMax, 't');
+    const LogItem::Event event = single(1, topic, 3);
+    EXPECT_EQ(event.topic(), topic);
+    EXPECT_EQ(to_hex(event.payload()), "010101");
 }
 
 }  // namespace

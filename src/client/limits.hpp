@@ -37,14 +37,5 @@ inline constexpr std::size_t kPublishBatchEventsMax = 1024;
 /// Bytes of a batch of several events. Its copies for all members wait in the queue of the socket.
 /// At the limit: 422.
 inline constexpr std::size_t kPublishBatchBytesMax = std::size_t{128} * 1024;
-/// Events that are one item of the log. A reader that wants JSON gets them all in one turn.
-/// At the limit: a new item begins.
-inline constexpr std::size_t kRunEventsMax = 256;
-/// The payload of one of them. It is copied there, while a larger one is shared with the retention.
-/// At the limit: the event is an item of its own.
-inline constexpr std::size_t kRunPayloadBytesMax = std::size_t{16} * 1024;
-/// Their bytes together.
-/// At the limit: a new item begins.
-inline constexpr std::size_t kRunBytesMax = std::size_t{64} * 1024;
 
 }  // namespace grapevine

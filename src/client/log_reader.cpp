@@ -54,7 +54,8 @@ void LogReader::skip_to(std::uint64_t offset) {
         for (const auto& item : page.items) {
             if (item->offset >= offset) break;
             if (const auto* const event = std::get_if<LogItem::Event>(&item->what)) {
-                const auto count = std::min<std::uint64_t>(event->count, offset - item->offset);
+                const auto count =
+                    std::min<std::uint64_t>(event->entries.count, offset - item->offset);
                 cursor_.pass(
                     {event->publisher, event->epoch, event->sequence + count - 1, event->channel});
             } else if (const auto* const gap = std::get_if<Gap>(&item->what);
@@ -134,12 +135,12 @@ void LogReader::take(const LogItem& item) {
 }
 
 void LogReader::take_events(const LogItem& item, const LogItem::Event& event) {
-    const bool is_large = event.payload && event.payload->size() > kCopiedPayloadBytes;
+    const bool is_large = event.entries.view().size() > kCopiedEntriesBytes;
     if ((event.is_run() || (is_large && sink_->wants_batches())) && take_together(item, event))
         return;
     if (!event.is_run()) return take_event(item, event);
     std::uint32_t index = 0;
-    for_each_entry(*event.payload, [&](const BatchEntry& entry) {
+    event.entries.for_each([&](const BatchEntry& entry) {
         const LogItem single = event_of_run(item, index++, entry);
         cursor_.at.offset = single.offset + 1;
         take_event(single, std::get<LogItem::Event>(single.what));
@@ -155,32 +156,34 @@ bool LogReader::take_together(const LogItem& item, const LogItem::Event& event) 
     if ((before != 0 && before + 1 != event.sequence) || event.existed_at < began_at_ ||
         event.epoch == 0 || event.is_traced || !event.after.empty())
         return false;
-    const auto for_each_event = [&event](auto visit) {
-        if (event.is_run()) return for_each_entry(*event.payload, visit);
-        visit(BatchEntry{event.topic, *event.payload});
+    const SharedBatch& entries = event.entries;
+    // Most entries have the topic of the one before.
+    auto is_wanted = [this, topic = std::string_view(),
+                      matches = false](const BatchEntry& entry) mutable {
+        if (entry.topic != std::exchange(topic, entry.topic)) matches = topics_.matches(topic);
+        return matches;
     };
     std::uint32_t wanted = 0;
-    for_each_event(
-        [&](const BatchEntry& entry) { wanted += topics_.matches(entry.topic) ? 1 : 0; });
+    entries.for_each([&](const BatchEntry& entry) { wanted += is_wanted(entry) ? 1 : 0; });
     if (wanted > 0) {
         if (!sink_->wants_batches() ||
-            (event.count < kBatchEventsMin && event.payload->size() <= kCopiedPayloadBytes))
+            (entries.count < kBatchEventsMin && entries.view().size() <= kCopiedEntriesBytes))
             return false;
         Bytes chosen;
-        if (!event.is_run() || wanted < event.count) {
-            for_each_event([&](const BatchEntry& entry) {
-                append_batch_entry(chosen, topics_.matches(entry.topic) ? entry : BatchEntry());
+        if (wanted < entries.count) {
+            entries.for_each([&](const BatchEntry& entry) {
+                append_batch_entry(chosen, is_wanted(entry) ? entry : BatchEntry());
             });
         }
         has_items_ = true;
         cursor_.at.offset = item.offset;
-        sink_->take_batch(item, chosen.empty() ? ByteView(*event.payload) : ByteView(chosen),
+        sink_->take_batch(item, chosen.empty() ? entries.view() : ByteView(chosen),
                           cursor_.change());
     }
-    cursor_.at.offset = item.offset + event.count;
-    id_.sequence += event.count - 1;
+    cursor_.at.offset = item.offset + entries.count;
+    id_.sequence += entries.count - 1;
     cursor_.pass(id_);
-    if (wanted < event.count) cursor_.hold_back(id_);
+    if (wanted < entries.count) cursor_.hold_back(id_);
     return true;
 }
 
@@ -201,7 +204,7 @@ void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {
                  {event.publisher, event.epoch, before + 1, event.sequence - 1, event.channel});
         cursor_.at.offset = item.offset + 1;
     }
-    if (!topics_.matches(event.topic)) return cursor_.hold_back(id_);
+    if (!topics_.matches(event.topic())) return cursor_.hold_back(id_);
     if (is_older) return withhold(id_, Position::due);
     emit(item, &id_);
 }

@@ -33,7 +33,7 @@ struct Readers : ::testing::Test, LogReader::Sink {
         return std::exchange(seen, {});
     }
     void add(std::uint64_t sequence, Duration age = {}, std::uint32_t epoch = 1) {
-        LogItem::Event event{kPublisher, epoch, sequence, {}, "t"};
+        LogItem::Event event{kPublisher, epoch, sequence, {}, SharedBatch::of({"t", {}})};
         event.existed_at = now - age;
         log->append(now, {0, {}, event});
     }

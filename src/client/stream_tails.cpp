@@ -26,7 +26,7 @@ std::optional<StreamPlace> place_of(const control::LogItem& item) {
     const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
     if (event == nullptr || event->epoch == 0) return std::nullopt;
     return StreamPlace{std::tie(event->epoch, event->publisher, event->channel),
-                       event->sequence + event->count - 1};
+                       event->sequence + event->entries.count - 1};
 }
 
 }  // namespace

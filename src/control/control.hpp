@@ -100,7 +100,8 @@ public:
     template <typename Question, typename Then>
     void on(const std::string& overlay, Question question, Then reply);
     /// Puts `Overlay::publish` in that way.
-    virtual void publish(const std::string& overlay, Publish wanted, Reply<PublishReceipt> reply);
+    virtual void publish(const std::string& overlay, Publication wanted,
+                         Reply<PublishReceipt> reply);
 
     /// Refused (unavailable) while a running overlay has not found the members of its `wait_for`.
     /// Then nothing may be answered that speaks for the whole overlay.
@@ -234,7 +235,7 @@ void Control::on(const std::string& overlay, Question question, Then reply) {
     }
 }
 
-inline void Control::publish(const std::string& overlay, Publish wanted,
+inline void Control::publish(const std::string& overlay, Publication wanted,
                              Reply<PublishReceipt> reply) {
     on(
         overlay,

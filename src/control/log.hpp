@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/event_batch.hpp"
 #include "base/time.hpp"
 #include "control/event_id.hpp"
 #include "control/services.hpp"
@@ -22,24 +23,24 @@ namespace grapevine::control {
 
 /// One thing that happened in an overlay, in the order in which this daemon saw it.
 struct LogItem {
+    /// A run of events with consecutive sequences and offsets; often only one.
     struct Event {
         std::string publisher;  ///< Member id.
         std::uint32_t epoch = 0;
-        std::uint64_t sequence = 0;
+        std::uint64_t sequence = 0;  ///< The first one.
         WallTime published_at;
-        std::string topic;
-        std::shared_ptr<const Bytes> payload;
+        SharedBatch entries;
         std::uint32_t channel = 0;
         bool is_traced = false;
         /// What it was published after, and: not all of that has been seen before it.
         std::vector<EventId> after{};
         bool is_causal_unknown = false;
         Instant existed_at = kNever;  ///< It was published by then, on the clock of `Log::now`.
-        /// Above 1, this is a *run* of events with consecutive sequences and offsets. Their topics
-        /// and payloads are a batch (base/event_batch.hpp) in `payload`. See client/event_run.hpp.
-        std::uint32_t count = 1;
 
-        [[nodiscard]] bool is_run() const { return count > 1; }
+        [[nodiscard]] bool is_run() const { return entries.count > 1; }
+        /// The topic and the payload of the first event.
+        [[nodiscard]] std::string_view topic() const { return entries.front().topic; }
+        [[nodiscard]] ByteView payload() const { return entries.front().payload; }
     };
     /// These events of this publisher cannot be had any more.
     struct Gap {

@@ -45,9 +45,12 @@ struct Publish {
     bool is_traced = false;  ///< Members keep a note of how they learned of it.
     /// Events that subscribers shall see before this one; at most kDependenciesMax.
     std::vector<EventId> after{};
-    /// `payload` is a well-formed batch (base/event_batch.hpp), and the other fields are not used.
-    bool is_batch = false;
 };
+/// Events that are published together: a well-formed batch (base/event_batch.hpp).
+struct PublishBatch {
+    Bytes entries;
+};
+using Publication = std::variant<Publish, PublishBatch>;
 
 class NativeOverlay;
 class GossiperlOverlay;
@@ -64,7 +67,7 @@ public:
     /// `member`, here and below, is an id, or a name that only one member has.
     [[nodiscard]] virtual Outcome<MemberView> member(const std::string& member) const = 0;
     /// Replies when the event is published, which waits until all members can keep up.
-    virtual void publish(Publish wanted, Reply<PublishReceipt> reply) = 0;
+    virtual void publish(Publication wanted, Reply<PublishReceipt> reply) = 0;
     /// `window`: one of gossiperl::kWindows.
     [[nodiscard]] virtual Outcome<gossiperl::StatisticsView> statistics(
         const std::string& window) const = 0;

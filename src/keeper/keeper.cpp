@@ -83,13 +83,8 @@ void Keeper::take_news(std::vector<control::LogItem>& items, bool is_whole) {
     };
     for (const control::LogItem& item : items) {
         const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
-        if (event == nullptr || !event->payload) continue;
-        const auto note = [&](const BatchEntry& entry) { status_.note(*event, entry); };
-        if (event->is_run()) {
-            for_each_entry(*event->payload, note);
-        } else {
-            note({event->topic, *event->payload});
-        }
+        if (event == nullptr) continue;
+        event->entries.for_each([&](const BatchEntry& entry) { status_.note(*event, entry); });
     }
     // Most news are events, and they must not pay for the services.
     if (is_whole && std::ranges::all_of(items, is_event)) return;

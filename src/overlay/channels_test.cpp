@@ -35,7 +35,8 @@ struct Questions : ::testing::Test {
         for (const Overlay::Action& action : wire.actions(host)) {
             const auto* told = std::get_if<Overlay::EventDelivered>(&action);
             if (told == nullptr) continue;
-            topics += told->event->topic + (told->is_causal_unknown ? "? " : " ");
+            topics += std::string(told->run->entries.front().topic) +
+                      (told->is_causal_unknown ? "? " : " ");
         }
         return topics;
     }

@@ -61,6 +61,8 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         },
         [&](Node::NoticeTaken& taken) { take_notice(now, *taken.notice); },
         [&](Node::WantCopy& want) { outbox_.push(CopyWanted{want.from, routes_of(want.from)}); },
+        [&](protocol::OpenLink& open) { open_link(now, open.peer); },
+        [&](SendOnLink& send) { send_on_link(std::move(send)); },
         [&](Node::StateChanged& changed) {
             gates_.want_papers_of_entries(now, changed.keys);
             outbox_.push(std::move(changed));
@@ -85,6 +87,30 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         [&](auto& other) { outbox_.push(std::move(other)); },
         },
         action);
+}
+
+void Overlay::open_link(Instant now, MemberId peer) {
+    const Peer* const route_to = route(peer);
+    if (route_to == nullptr)
+        return node_.link_closed(now, {peer, protocol::FeedLink::Role::client});
+    outbox_.push(OpenLink{peer, route_to->endpoint});
+}
+
+void Overlay::send_on_link(SendOnLink send) {
+    // As with datagrams. The peer then finds the connection silent, and closes it.
+    if (twins_.yielded_to() || ledger().is_evicted(identity_.member()) ||
+        !ledger().lets_in(send.link.peer))
+        return;
+    counters_.bytes_sent += send.size();
+    const bool is_inside = node_.zones().is_inside(send.link.peer);
+    (is_inside ? counters_.zone_inside_bytes : counters_.zone_across_bytes) += send.size();
+    outbox_.push(std::move(send));
+}
+
+void Overlay::receive_frame(Instant now, protocol::FeedLink link, ByteView frame) {
+    counters_.bytes_received += frame.size();
+    if (!ledger().lets_in(link.peer)) return drop_input(counters_.dropped_unadmitted);
+    node(now)->link_received(now, link, frame);
 }
 
 void Overlay::persist(storage::Batch batch) {

@@ -138,6 +138,8 @@ wire::MemberRecord Overlay::first_record(const Start& start) const {
         const auto mark = static_cast<std::uint32_t>(mix64(fnv1a(as_bytes(*settings_.common))));
         native::append_settings_mark(record.extensions, mark);
     }
+    // Their connections need the key of a pair.
+    if (settings_.has_feeds && start.boot_key) native::append_feeds(record.extensions);
     return record;
 }
 

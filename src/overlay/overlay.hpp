@@ -128,13 +128,20 @@ public:
         bool is_overruled = false;  ///< It replaces one that was proposed here.
         friend bool operator==(const ConfigChanged&, const ConfigChanged&) = default;
     };
+    /// Connect to `peer` for feeds, with `key_for_feeds`, and report the outcome to the node.
+    struct OpenLink {
+        MemberId peer;
+        Endpoint address;
+    };
+    using SendOnLink = protocol::SendOnLink;
+    using CloseLink = protocol::CloseLink;
     using Ruled = Gates::Ruled;
     using Sponsored = Gates::Sponsored;
-    using Action =
-        std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
-                     RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
-                     PathChanged, Answered, Asked, Estimated, StateChanged, StateReloaded,
-                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored, EventMark>;
+    using Action = std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged,
+                                ViewSettled, RecordChanged, EventDelivered, EventGap, Announce,
+                                LiarFound, Gathered, PathChanged, Answered, Asked, Estimated,
+                                StateChanged, StateReloaded, CopyWanted, KeysChanged, ConfigChanged,
+                                Ruled, Sponsored, EventMark, OpenLink, SendOnLink, CloseLink>;
 
     struct Counters {
         std::uint64_t datagrams_received = 0;
@@ -191,6 +198,8 @@ public:
     void receive(Instant now, const Endpoint& from, ByteView datagram, const Endpoint& to = {});
     /// One datagram that was sent to a group.
     void announcement(Instant now, const Endpoint& from, ByteView datagram);
+    /// One frame of an open connection for feeds.
+    void receive_frame(Instant now, protocol::FeedLink link, ByteView frame);
     /// The kernel reports that a datagram to `to` did not arrive.
     void unreachable(Instant now, const Endpoint& to, Obstacle obstacle = Obstacle::port_closed);
     /// `Settings::addresses` and `Settings::subnets` as they are now.
@@ -302,7 +311,14 @@ public:
     };
     /// Nothing if we may not fetch from that member, or cannot now.
     [[nodiscard]] std::optional<CopyKey> key_to_fetch(Instant now, MemberId from);
-    /// Nothing if that holder gets no copy.
+    /// The key with which we ask a member for feeds. It is always that of the pair, because the
+    /// overlay's key would not say who asks. Nothing if we cannot derive it now.
+    [[nodiscard]] std::optional<CopyKey> key_for_feeds(Instant now, MemberId from);
+    /// Ends the holder of such a key.
+    static constexpr std::string_view kFeedsHolderSuffix = " feeds";
+    /// The member that a holder of a key of the pair names.
+    [[nodiscard]] static MemberId member_of_holder(std::string_view holder);
+    /// Nothing if that holder gets no copy and no feeds.
     [[nodiscard]] std::optional<crypto::OverlayKey> key_to_serve(Instant now, KeyId id,
                                                                  std::string_view holder);
     /// Signs as this member.
@@ -390,6 +406,9 @@ private:
     void tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header);
     void tell_former_life(Instant now, const Endpoint& to, const native::DatagramHeader& header);
 
+    // state.cpp
+    std::optional<CopyKey> stream_key_of_pair(Instant now, MemberId with, std::string_view suffix);
+
     // admission/introducing.cpp
     /// `header`: of the datagram that is answered.
     void send_introduction(const Endpoint& to, const native::DatagramHeader& header,
@@ -473,6 +492,8 @@ private:
     void persist_state(const protocol::Node::PersistState& changed);
     void persist_incarnation(Incarnation incarnation);
     void persist(storage::Batch batch);
+    void open_link(Instant now, MemberId peer);
+    void send_on_link(SendOnLink send);
     void drain_seeds(Instant now);
     void drain_announcer(Instant now);
     void announce(Instant now);

@@ -58,6 +58,8 @@ struct Settings {
     std::vector<Endpoint> groups;
     /// Patterns of topics that we send to their subscribers only (protocol/events/channels.hpp).
     std::vector<std::string> subscriber_topics;
+    /// The driver opens and accepts the connections of feeds (protocol/feeds/feed_link.hpp).
+    bool has_feeds = false;
     /// The driver writes later, and calls `Overlay::written`. Otherwise a write has happened before
     /// the next input.
     bool is_written_later = false;

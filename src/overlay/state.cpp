@@ -73,11 +73,24 @@ crypto::OverlayKey copy_key_of_pair(const crypto::OverlayKey& key, const PairKey
 
 std::optional<Overlay::CopyKey> Overlay::key_to_fetch(Instant now, MemberId from) {
     if (!ledger().is_enforced()) return CopyKey{copy_keys().front(), ""};
-    const Peer* const peer = route(from);
-    const PairKey* const pair = peer == nullptr ? nullptr : pair_with(now, from, peer->boot);
+    return stream_key_of_pair(now, from, "");
+}
+
+std::optional<Overlay::CopyKey> Overlay::key_for_feeds(Instant now, MemberId from) {
+    return stream_key_of_pair(now, from, kFeedsHolderSuffix);
+}
+
+MemberId Overlay::member_of_holder(std::string_view holder) {
+    return MemberId(parse_number<std::uint64_t>(holder.substr(0, 16), 16).value_or(0));
+}
+
+std::optional<Overlay::CopyKey> Overlay::stream_key_of_pair(Instant now, MemberId with,
+                                                            std::string_view suffix) {
+    const Peer* const peer = route(with);
+    const PairKey* const pair = peer == nullptr ? nullptr : pair_with(now, with, peer->boot);
     if (pair == nullptr) return std::nullopt;
     const std::string holder =
-        fmt::format("{:016x}{:016x}", identity_.member().value(), boot_.value());
+        fmt::format("{:016x}{:016x}{}", identity_.member().value(), boot_.value(), suffix);
     return CopyKey{copy_key_of_pair(copy_keys().front(), *pair, holder), holder};
 }
 
@@ -88,11 +101,12 @@ std::optional<crypto::OverlayKey> Overlay::key_to_serve(Instant now, KeyId id,
     const auto key = std::ranges::find(keys, id, &crypto::OverlayKey::id);
     if (key == keys.end()) return std::nullopt;
     if (holder.empty() && (!ledger().is_enforced() || GV_MUTANT(copy_for_anybody))) return *key;
-    if (holder.size() != 2 * kDigits) return std::nullopt;
-    const auto member = parse_number<std::uint64_t>(holder.substr(0, kDigits), 16);
-    const auto boot = parse_number<std::uint64_t>(holder.substr(kDigits), 16);
+    if (holder.size() < 2 * kDigits) return std::nullopt;
+    const std::string_view suffix = holder.substr(2 * kDigits);
+    if (!suffix.empty() && suffix != kFeedsHolderSuffix) return std::nullopt;
+    const auto boot = parse_number<std::uint64_t>(holder.substr(kDigits, kDigits), 16);
     const PairKey* const pair =
-        member && boot ? pair_with(now, MemberId(*member), Boot(*boot)) : nullptr;
+        boot ? pair_with(now, member_of_holder(holder), Boot(*boot)) : nullptr;
     if (pair == nullptr) return std::nullopt;
     return copy_key_of_pair(*key, *pair, holder);
 }

@@ -133,7 +133,16 @@ inline constexpr std::size_t kExpiredStreamsMax = 1024;
 /// of `retention_bytes`.
 /// At the limit: requests to publish wait.
 inline constexpr std::size_t kWindowBytesMax = 2 * 1024 * 1024;
-/// Members that a publisher of such events asks how far they are: half of them chosen at random,
+/// Members from which a member gets feeds, and members to which it sends them: twice a full star.
+/// At the limit: the events of further ones travel in datagrams.
+inline constexpr std::size_t kFeedPeersMax = 128;
+/// Streams that one connection carries at a time.
+/// At the limit: further ones travel in datagrams.
+inline constexpr std::size_t kFeedsPerPeerMax = 64;
+/// Bytes of feeds that are under way to one member: 50 MB a second at 40 ms.
+/// At the limit: further runs wait in the retention.
+inline constexpr std::size_t kFeedWindowBytesMax = 2 * 1024 * 1024;
+/// Members that a publisher asks how far they are: half of them chosen at random,
 /// the others because they reported a backlog.
 /// At the limit: further ones slow the publisher only by their reports.
 inline constexpr std::size_t kWindowMembersMax = 64;

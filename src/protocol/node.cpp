@@ -12,6 +12,7 @@
 #include "protocol/detection/ring_sequence.hpp"
 #include "protocol/random_times.hpp"
 #include "protocol/records/reserved_keys.hpp"
+#include "wire/native/extensions.hpp"
 
 namespace grapevine::protocol {
 namespace {
@@ -122,6 +123,12 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
                     if (event.stream.channel == 0) return events_.has_told(event);
                     return channels_.has_told(event);
                 }),
+      feed_client_(config,
+                   [this](const wire::StreamId& stream) {
+                       const Events* const bus = find_bus(stream.channel);
+                       return bus != nullptr && bus->is_behind(stream);
+                   }),
+      feed_server_(config, [this](std::uint32_t channel) { return find_bus(channel); }),
       state_(
           self.member, config.sync_interval, config.tombstone_life,
           state_hash ? std::move(state_hash) : SharedMap::Hash(plain_hash),
@@ -141,6 +148,10 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
     place(self);
     seat(Instant{}, *membership_.find(self.member), MemberChange::Kind::joined);
     events_.ask_elsewhere([this](const EventKey& event) { return channels_.has_told(event); });
+    if (wire::native::serves_feeds(self)) {
+        events_.use_feeds(feed_checks());
+        channels_.use_feeds(feed_checks());
+    }
     for (Events* events : {&events_, &state_events_})
         events->ask_presence([this](MemberId member) { return is_peer(member); });
     settle_zones(Instant{});
@@ -174,7 +185,7 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
             }
             // No other machine has to see these one by one.
             events_.handle(now, from, section);
-            settle_spread();
+            settle_spread(now);
         }
         told_by_ = kNobody;
         return finish_events(now);
@@ -220,6 +231,8 @@ void Node::advance(Instant now) {
     announce_ends(now);
     advance(events_, now);
     advance(channels_, now);
+    if (now >= feed_client_.deadline()) advance(feed_client_, now);
+    if (now >= feed_server_.deadline()) advance(feed_server_, now);
     advance(clocks_, now);
     use_clocks(now);
     advance(state_, moment(now));
@@ -309,7 +322,8 @@ void Node::leave(Instant now, wire::Absence absence) {
 Instant Node::deadline() const {
     if (!slow_deadline_) slow_deadline_ = slow_deadline();
     return std::min({*slow_deadline_, telling_.deadline(), roll_call_.deadline(),
-                     rumors_.deadline(), events_.deadline(), channels_.deadline()});
+                     rumors_.deadline(), events_.deadline(), channels_.deadline(),
+                     feed_client_.deadline(), feed_server_.deadline()});
 }
 
 Instant Node::slow_deadline() const {

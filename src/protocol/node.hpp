@@ -26,6 +26,8 @@
 #include "protocol/events/channels.hpp"
 #include "protocol/events/events.hpp"
 #include "protocol/events/publish_options.hpp"
+#include "protocol/feeds/feed_client.hpp"
+#include "protocol/feeds/feed_server.hpp"
 #include "protocol/input.hpp"
 #include "protocol/machine.hpp"
 #include "protocol/map/clocks.hpp"
@@ -104,7 +106,7 @@ public:
         std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed, ChangedTogether,
                      Settled, RecordChanged, Deliver, Gap, Gathered, PathChanged, Answered, Asked,
                      Estimated, PersistState, StateChanged, StateReloaded, WantCopy, PersistNotice,
-                     NoticeTaken, PersistStreams, StreamMark>;
+                     NoticeTaken, PersistStreams, StreamMark, OpenLink, SendOnLink, CloseLink>;
 
     struct Counters {
         std::uint64_t syncs_begun = 0;     ///< Anti-entropy exchanges that we asked for.
@@ -158,17 +160,23 @@ public:
     void outrank(Instant now, Incarnation incarnation);
     void advance(Instant now);
 
+    // -- The connections of feeds (feeds/feed_link.hpp). The driver has authenticated the peer --
+    void link_opened(Instant now, FeedLink link);
+    void link_received(Instant now, FeedLink link, ByteView frame);
+    void link_closed(Instant now, FeedLink link);
+    /// Closes all connections, because their keys may no longer be valid. Datagrams take over.
+    void close_links(Instant now);
+
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                    PublishOptions options = {});
     /// Consecutive events of one channel.
-    struct Run {
+    struct Published {
         std::uint64_t first = 0;
         std::uint32_t count = 0;
         std::uint32_t channel = 0;
     };
-    /// Publishes all entries of a well-formed batch (base/event_batch.hpp), or none. They share
-    /// datagrams.
-    Outcome<std::vector<Run>> publish_batch(Instant now, WallTime wall, ByteView batch);
+    /// Publishes all entries of a well-formed batch (base/event_batch.hpp) as runs, or none.
+    Outcome<std::vector<Published>> publish_batch(Instant now, WallTime wall, ByteView batch);
     /// Stores where our stream ends. A later event opens it again.
     void close_stream(Instant now);
     /// If not, the next event on channel 0 causes a write.
@@ -232,6 +240,8 @@ public:
     [[nodiscard]] const Events& events() const { return events_; }
     [[nodiscard]] const Events& state_events() const { return state_events_; }
     [[nodiscard]] const Channels& channels() const { return channels_; }
+    [[nodiscard]] const FeedClient& feed_client() const { return feed_client_; }
+    [[nodiscard]] const FeedServer& feed_server() const { return feed_server_; }
     /// The counters of all events.
     [[nodiscard]] Events::Counters event_counters() const;
     [[nodiscard]] const Detector& detector() const { return *detector_; }
@@ -352,7 +362,13 @@ private:
     void add_coordinate(Instant now, Waiting& waiting);
     bool settle_records(Instant now);
     void follow_record(Instant now, Records::Changed& changed);
-    bool settle_spread();
+    bool settle_spread(Instant now);
+    bool settle_feeds(Instant now);
+    [[nodiscard]] FeedChecks feed_checks();
+    /// The bus of users' events on this channel; null if we are not in it.
+    [[nodiscard]] const Events* find_bus(std::uint32_t channel) const;
+    /// Gives that bus one input, if it exists.
+    void with_bus(Instant now, std::uint32_t channel, const std::function<void(Events&)>& input);
     bool settle_channels(Instant now);
     bool settle_state(Instant now);
     /// Whether any member writes to the shared map. Until then, its streams cost nothing.
@@ -373,11 +389,15 @@ private:
     bool settle_notices(Instant now);
     void obey_wipe(Instant now, const WipeOrder& order);
     void handle_notices(MemberId from, const wire::NoticeDigest& digest);
-    Outcome<EventSequence> add_event(Instant now, WallTime wall, std::string topic, Bytes payload,
-                                     PublishOptions options);
-    void deliver(Events::Deliver& told);
-    void deliver(const Events::Gap& gap);
-    void moved(const wire::StreamId& stream);
+    [[nodiscard]] WallTime date_of_event(WallTime wall) const;
+    void note_published(Instant now, std::uint32_t channel, EventSequence last);
+    // These pass on the actions of a bus.
+    void pass(Instant now, Events::Send& send);
+    void pass(Instant now, Events::Deliver& told);
+    void pass(Instant now, const Events::Gap& gap);
+    void pass(Instant now, const FeedWanted& wanted);
+    void pass(Instant now, const FeedAbandoned& abandoned);
+    void moved(Instant now, const wire::StreamId& stream);
     void note_reserved_keys(Instant now, const Records::Changed& changed);
     bool settle_questions(Instant now);
     bool settle_aggregates();
@@ -435,6 +455,8 @@ private:
     Events events_;
     OwnStreams own_streams_;
     Channels channels_;
+    FeedClient feed_client_;
+    FeedServer feed_server_;
     SharedMap state_;
     Events state_events_;              ///< Writes to the shared map, one stream per member.
     std::set<std::uint64_t> fetches_;  ///< Our questions for cells.

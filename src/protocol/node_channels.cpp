@@ -18,7 +18,6 @@ Events::Counters Node::event_counters() const {
 
 bool Node::settle_channels(Instant now) {
     return drain(channels_, Overloaded{
-                                [&](Events::Send& send) { post(send.to, std::move(send.section)); },
                                 [&](Channels::Write& write) {
                                     // Room is reserved for our own keys, so this succeeds;
                                     // erasing a key that does not exist does nothing.
@@ -28,25 +27,30 @@ bool Node::settle_channels(Instant now) {
                                         (void)records_.set(now, write.key, write.value);
                                     }
                                 },
-                                [&](auto& told) { deliver(told); },
+                                [&](auto& action) { pass(now, action); },
                             });
 }
 
-void Node::deliver(Events::Deliver& told) {
-    const wire::StreamId stream = told.event->stream;
-    outbox_.push(std::move(told));
-    moved(stream);
+void Node::pass(Instant /*now*/, Events::Send& send) {
+    post(send.to, std::move(send.section));
 }
 
-void Node::deliver(const Events::Gap& gap) {
+void Node::pass(Instant now, Events::Deliver& told) {
+    const wire::StreamId stream = told.run->stream;
+    outbox_.push(std::move(told));
+    moved(now, stream);
+}
+
+void Node::pass(Instant now, const Events::Gap& gap) {
     outbox_.push(gap);
-    moved(gap.stream);
+    moved(now, gap.stream);
 }
 
 /// Events of one channel may wait for events of another.
-void Node::moved(const wire::StreamId& stream) {
+void Node::moved(Instant now, const wire::StreamId& stream) {
     if (stream.channel != 0) events_.moved_elsewhere(stream);
     channels_.moved(stream);
+    feed_server_.advanced(now, stream);
 }
 
 void Node::note_reserved_keys(Instant now, const Records::Changed& changed) {

@@ -21,7 +21,8 @@ void Node::settle(Instant now) {
         is_busy |= (paths_.has_actions() || path_watch_.has_actions()) && settle_paths(now);
         is_busy |= zones_.has_actions() && settle_zones(now);
         is_busy |= records_.has_actions() && settle_records(now);
-        const bool has_spread = (rumors_.has_actions() || events_.has_actions()) && settle_spread();
+        const bool has_spread =
+            (rumors_.has_actions() || events_.has_actions()) && settle_spread(now);
         is_busy |= channels_.has_actions() && settle_channels(now);
         is_busy |= (state_.has_actions() || state_events_.has_actions()) && settle_state(now);
         is_busy |= clocks_.has_actions() && settle_clocks(now);
@@ -30,6 +31,7 @@ void Node::settle(Instant now) {
         is_busy |= aggregates_.has_actions() && settle_aggregates();
         if (is_busy) slow_deadline_.reset();
         is_busy |= has_spread;
+        is_busy |= (feed_client_.has_actions() || feed_server_.has_actions()) && settle_feeds(now);
     }
 }
 
@@ -91,6 +93,8 @@ void Node::apply_change(Instant now, const MemberChange& change) {
                 clocks_.members_changed(now, id);
                 gather_.peer_left(now, id);
                 aggregates_.peer_left(id);
+                feed_client_.drop(id);
+                feed_server_.drop(id);
                 break;
             case MemberChange::Kind::updated:
             case MemberChange::Kind::cleared:
@@ -198,7 +202,7 @@ void Node::follow_record(Instant now, Records::Changed& changed) {
                                record != nullptr ? record->version : Version{}});
 }
 
-bool Node::settle_spread() {
+bool Node::settle_spread(Instant now) {
     bool is_busy =
         drain(rumors_, Overloaded{
                            // The push itself is added when the packet is made.
@@ -206,11 +210,7 @@ bool Node::settle_spread() {
                            [&](const Rumors::Answer& answer) { post(answer.to, answer.feedback); },
                        });
     while (const auto mark = events_.poll_mark()) outbox_.push(*mark);
-    is_busy |=
-        drain(events_, Overloaded{
-                           [&](Events::Send& send) { post(send.to, std::move(send.section)); },
-                           [&](auto& told) { deliver(told); },
-                       });
+    is_busy |= drain(events_, [&](auto& action) { pass(now, action); });
     return is_busy;
 }
 

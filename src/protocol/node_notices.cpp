@@ -32,6 +32,8 @@ void Node::configure(Instant now, const ProtocolConfig& config) {
     path_watch_.configure(config_);
     events_.configure(now, config_);
     channels_.configure(now, config_);
+    feed_client_.configure(config_);
+    feed_server_.configure(config_);
     apply_slowdown(now);
     finish(now);
 }

@@ -13,49 +13,67 @@ namespace grapevine::protocol {
 
 Outcome<EventSequence> Node::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                      PublishOptions options) {
-    auto sequence = add_event(now, wall, std::move(topic), std::move(payload), std::move(options));
-    finish_events(now);
-    return sequence;
-}
-
-Outcome<std::vector<Node::Run>> Node::publish_batch(Instant now, WallTime wall, ByteView batch) {
-    std::size_t fragments = 0;
-    for (Reader reader(batch); !reader.at_end();) {
-        const BatchEntry entry = read_batch_entry(reader).value();
-        GV_TRY_VOID(Events::check_publish(entry.topic, entry.payload));
-        fragments +=
-            std::min<std::size_t>(fragment_count_of(entry.payload.size()), kEagerFragmentsMax);
-    }
-    std::vector<Run> runs;
-    for_each_entry(batch, [&](const BatchEntry& entry) {
-        const auto sequence = add_event(now, wall, std::string(entry.topic),
-                                        Bytes(entry.payload.begin(), entry.payload.end()), {});
-        assert(sequence && "it was checked");
-        const std::uint32_t channel = channels_.channel_of(entry.topic);
-        if (runs.empty() || runs.back().channel != channel)
-            runs.push_back({sequence->value(), 0, channel});
-        ++runs.back().count;
-        settle_spread();
-        for (Waiting& waiting : waiting_) waiting.sections.reserve(fragments);
-    });
-    finish_events(now);
-    return runs;
-}
-
-Outcome<EventSequence> Node::add_event(Instant now, WallTime wall, std::string topic, Bytes payload,
-                                       PublishOptions options) {
-    // Members drop events that are dated before a wipe, even if the clock of that wipe was ahead.
-    wall = std::max(WallTime{wall.unix_ms + clocks_.correction_ms()},
-                    wall_of(notices_.wiped_before(kEventsPart)));
+    wall = date_of_event(wall);
     const std::uint32_t channel = channels_.channel_of(topic);
     auto sequence = channel == 0 ? events_.publish(now, wall, std::move(topic), std::move(payload),
                                                    std::move(options))
                                  : channels_.publish(now, wall, channel, std::move(topic),
                                                      std::move(payload), std::move(options));
-    if (sequence && channel == 0 && own_streams_.published(now, epoch_, *sequence) &&
-        !GV_MUTANT(forget_open_stream))
-        outbox_.push(PersistStreams{.text = own_streams_.to_store(now), .is_opening = true});
+    if (sequence) note_published(now, channel, *sequence);
+    finish_events(now);
     return sequence;
+}
+
+Outcome<std::vector<Node::Published>> Node::publish_batch(Instant now, WallTime wall,
+                                                          ByteView batch) {
+    struct Part {
+        BatchEntry first;
+        ByteView entries;
+        std::uint32_t count = 0;
+        std::uint32_t channel = 0;
+    };
+    std::vector<Part> parts;
+    for (ByteView rest = batch; !rest.empty();) {
+        const ByteView begin = rest;
+        const BatchEntry entry = pop_entry(rest);
+        const bool is_plain_case = !parts.empty() && entry.topic == parts.back().first.topic &&
+                                   entry.payload.size() <= kEventPayloadBytesMax;
+        if (!is_plain_case) GV_TRY_VOID(Events::check_publish(entry.topic, entry.payload));
+        const std::uint32_t channel =
+            is_plain_case ? parts.back().channel : channels_.channel_of(entry.topic);
+        if (parts.empty() || parts.back().channel != channel ||
+            !fits_run(parts.back().first, parts.back().count, parts.back().entries.size(), entry))
+            parts.push_back({entry, begin.first(0), 0, channel});
+        Part& part = parts.back();
+        part.entries = {part.entries.data(), rest.data()};
+        ++part.count;
+    }
+    wall = date_of_event(wall);
+    std::vector<Published> published;
+    for (const Part& part : parts) {
+        with_bus(now, part.channel, [&](Events& bus) {
+            const std::uint64_t first =
+                bus.publish_run(now, wall, part.entries, part.count).value();
+            if (published.empty() || published.back().channel != part.channel)
+                published.push_back({first, 0, part.channel});
+            published.back().count += part.count;
+            note_published(now, part.channel, EventSequence(first + part.count - 1));
+        });
+        settle(now);
+    }
+    finish_events(now);
+    return published;
+}
+
+// Members drop events that are dated before a wipe, even if the clock of that wipe was ahead.
+WallTime Node::date_of_event(WallTime wall) const {
+    return std::max(WallTime{wall.unix_ms + clocks_.correction_ms()},
+                    wall_of(notices_.wiped_before(kEventsPart)));
+}
+
+void Node::note_published(Instant now, std::uint32_t channel, EventSequence last) {
+    if (channel == 0 && own_streams_.published(now, epoch_, last) && !GV_MUTANT(forget_open_stream))
+        outbox_.push(PersistStreams{.text = own_streams_.to_store(now), .is_opening = true});
 }
 
 void Node::close_stream(Instant now) {

@@ -71,12 +71,13 @@ bool Node::settle_state(Instant now) {
     is_busy |= drain(state_events_,
                      Overloaded{
                          [&](Events::Send& send) { post(send.to, std::move(send.section)); },
-                         [&](const Events::Deliver& told) {
-                             state_.take_spread(moment(now), told.event->stream.publisher,
-                                                *told.event->payload);
+                         [&](Events::Deliver& told) {
+                             state_.take_spread(moment(now), told.run->stream.publisher,
+                                                told.run->entries.front().payload);
                          },
-                         // Comparisons transfer the writes that the stream has lost.
-                         [](const Events::Gap&) {},
+                         // Comparisons transfer the writes that the stream has lost. It has no
+                         // feeds.
+                         [](const auto&) {},
                      });
     return is_busy;
 }

@@ -31,15 +31,15 @@ inline constexpr std::size_t kMulticastInterfacesMax = 16;
 /// Bytes that one frame of a byte stream between members carries.
 /// At the limit: the stream ends.
 inline constexpr std::size_t kPskFrameBytesMax = 128 * 1024;
-/// Such streams of one listener that are open. If full, the newest is refused: full copies are
+/// Such streams of one listener that copy the map. If full, the newest is refused: full copies are
 /// rare.
 /// At the limit: refused, tried again later.
 inline constexpr std::size_t kPskStreamsMax = 4;
 /// Connections to it that have not proven yet that they hold the key, some 50 kB each. If full, the
 /// oldest of the network with the most connections is closed: a holder of the key needs only two
-/// round trips.
+/// round trips. All members of a star connect to a publisher at once when it gets busy.
 /// At the limit: the oldest one from the network with the most connections is closed.
-inline constexpr std::size_t kPskHandshakesMax = 16;
+inline constexpr std::size_t kPskHandshakesMax = 80;
 /// How often a datagram waits 10 ms for room in the queue of its interface. After that time the
 /// protocol has sent it again.
 /// At the limit: dropped, `socket_send_overflow`.

@@ -202,7 +202,7 @@ void Checkers::acted(HostIndex host, const overlay::Overlay::Action& action) {
     if (const auto* record = std::get_if<Overlay::RecordChanged>(&action)) {
         record_changed(host, record->member);
     } else if (const auto* event = std::get_if<Overlay::EventDelivered>(&action)) {
-        delivered(host, *event->event);
+        delivered(host, *event->run);
     } else if (const auto* lost = std::get_if<Overlay::EventGap>(&action)) {
         gap(host, *lost);
     }
@@ -314,26 +314,29 @@ void Checkers::check_copy(HostIndex host, MemberId member, const protocol::Recor
 
 // -- Events --
 
-void Checkers::delivered(HostIndex host, const protocol::Event& event) {
-    EventSequence& heard = hosts_[host].heard[event.stream];
-    if (heard != EventSequence() && event.sequence != heard.next()) {
-        report("event_order", "m{} gets event {} of {} after {}", host, event.sequence.value(),
-               name_of(event.stream.publisher), heard.value());
+void Checkers::delivered(HostIndex host, const protocol::Run& run) {
+    EventSequence& heard = hosts_[host].heard[run.stream];
+    if (heard != EventSequence() && run.sequence != heard.next()) {
+        report("event_order", "m{} gets event {} of {} after {}", host, run.sequence.value(),
+               name_of(run.stream.publisher), heard.value());
     }
-    heard = event.sequence;
-    Fingerprint content;
-    content.add(event.topic);
-    content.add(ByteView(*event.payload));
-    auto& stream = published_[event.stream];
-    if (event.stream.publisher == world_.member_of(host)) {
-        stream[event.sequence] = content.value();
-        return;
-    }
-    const auto original = stream.find(event.sequence);
-    if (original == stream.end() || original->second != content.value()) {
-        report("event_content", "m{} gets event {} of {} with other content than published", host,
-               event.sequence.value(), name_of(event.stream.publisher));
-    }
+    heard = run.last();
+    auto& stream = published_[run.stream];
+    run.entries.for_each([&, next = run.sequence](const BatchEntry& entry) mutable {
+        const EventSequence sequence = std::exchange(next, next.next());
+        Fingerprint content;
+        content.add(entry.topic);
+        content.add(entry.payload);
+        if (run.stream.publisher == world_.member_of(host)) {
+            stream[sequence] = content.value();
+            return;
+        }
+        const auto original = stream.find(sequence);
+        if (original == stream.end() || original->second != content.value()) {
+            report("event_content", "m{} gets event {} of {} with other content than published",
+                   host, sequence.value(), name_of(run.stream.publisher));
+        }
+    });
 }
 
 void Checkers::gap(HostIndex host, const overlay::Overlay::EventGap& gap) {

@@ -124,7 +124,7 @@ private:
     void keep(std::string_view property, std::string text);
     void member_changed(HostIndex host, const protocol::MemberChange& change);
     void record_changed(HostIndex host, MemberId member);
-    void delivered(HostIndex host, const protocol::Event& event);
+    void delivered(HostIndex host, const protocol::Run& run);
     void gap(HostIndex host, const overlay::Overlay::EventGap& gap);
     void check_amplification(HostIndex host, const Datagram& datagram);
     [[nodiscard]] bool is_vouched(HostIndex host, const Endpoint& endpoint) const;

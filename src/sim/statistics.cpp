@@ -40,7 +40,7 @@ void Statistics::acted(HostIndex host, const overlay::Overlay::Action& action) {
     if (const auto* settled = std::get_if<Overlay::ViewSettled>(&action)) {
         hosts_[host].settled_sizes.push_back(settled->size);
     } else if (const auto* event = std::get_if<Overlay::EventDelivered>(&action)) {
-        delivered(host, *event->event);
+        delivered(host, *event->run);
     } else if (const auto* gap = std::get_if<Overlay::EventGap>(&action)) {
         StreamView& view = hosts_[host].streams[gap->stream];
         if (view.gaps.empty() && view.delivered == 0) view.first = gap->first;
@@ -56,11 +56,11 @@ std::uint64_t Statistics::false_deaths(MemberId member) const {
         false_deaths_, [member](const auto& life) { return life.first == member; }));
 }
 
-void Statistics::delivered(HostIndex host, const protocol::Event& event) {
+void Statistics::delivered(HostIndex host, const protocol::Run& event) {
     StreamView& view = hosts_[host].streams[event.stream];
     if (view.gaps.empty() && view.delivered == 0) view.first = event.sequence;
-    view.last = event.sequence;
-    ++view.delivered;
+    view.last = event.last();
+    view.delivered += event.entries.count;
     const auto published = published_.find(event.stream);
     // A host gets its own event within the call that publishes it, so there is no time to measure.
     if (event.stream.publisher == world_.member_of(host)) return;

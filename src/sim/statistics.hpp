@@ -107,7 +107,7 @@ private:
     };
 
     void member_changed(HostIndex host, const protocol::MemberChange& change);
-    void delivered(HostIndex host, const protocol::Event& event);
+    void delivered(HostIndex host, const protocol::Run& event);
 
     const World& world_;
     std::vector<HostView> hosts_;

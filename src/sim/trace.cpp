@@ -76,12 +76,12 @@ void Trace::did(Moment now, HostIndex host, const overlay::Overlay::Action& acti
         line(now, host, "view", ",\"size\":{},\"fingerprint\":\"{:016x}\"", view->size,
              view->fingerprint);
     } else if (const auto* event = std::get_if<Overlay::EventDelivered>(&action)) {
-        hash_.add(event->event->stream.publisher.value());
-        hash_.add(event->event->stream.epoch.value());
-        hash_.add(event->event->sequence.value());
+        hash_.add(event->run->stream.publisher.value());
+        hash_.add(event->run->stream.epoch.value());
+        hash_.add(event->run->sequence.value());
         line(now, host, "deliver", ",\"publisher\":\"{:016x}\",\"epoch\":{},\"sequence\":{}",
-             event->event->stream.publisher.value(), event->event->stream.epoch.value(),
-             event->event->sequence.value());
+             event->run->stream.publisher.value(), event->run->stream.epoch.value(),
+             event->run->sequence.value());
     } else if (const auto* gap = std::get_if<Overlay::EventGap>(&action)) {
         hash_.add(gap->stream.publisher.value());
         hash_.add(gap->first.value());

@@ -136,6 +136,7 @@ overlay::Settings World::settings_for(HostIndex host) const {
     settings.subscriber_topics = config_.subscriber_topics;
     settings.summarise = config_.summarise;
     settings.is_written_later = config_.is_written_later;
+    settings.has_feeds = !config_.has_feeds || config_.has_feeds(host);
     if (config_.has_multicast) settings.groups = {kGroup};
     for (HostIndex seed = 0; seed < config_.seeds && seed < hosts_.size(); ++seed) {
         if (seed == host) continue;
@@ -220,6 +221,7 @@ void World::kill(HostIndex index, Crash crash) {
     if (host.write_driver && !writes(index).is_confirmed()) checkers_.restored(index);
     host.write_driver.reset();
     host.overlay.reset();
+    connections_.process_ended(index, crash == Crash::process);
     host.asked.clear();
     host.socket.clear();
     host.socket_bytes = 0;
@@ -287,6 +289,12 @@ Outcome<EventSequence> World::publish(HostIndex index, std::string topic, Bytes 
             overlay.node(now)->publish(now, wall(index), std::move(topic), std::move(payload));
         if (sequence) statistics_.published(index, *sequence);
         return sequence;
+    });
+}
+
+std::vector<protocol::Node::Published> World::publish_batch(HostIndex index, ByteView batch) {
+    return command(index, "publish_batch", [&](overlay::Overlay& overlay, Instant now) {
+        return overlay.node(now)->publish_batch(now, wall(index), batch).value();
     });
 }
 
@@ -469,6 +477,13 @@ void World::execute(HostIndex index, overlay::Overlay::Action action) {
         hosts_[index].gathered.push_back(std::move(*gathered));
     } else if (const auto* wanted = std::get_if<Overlay::CopyWanted>(&action)) {
         hosts_[index].copy_from = wanted->from;
+    } else if (const auto* open = std::get_if<Overlay::OpenLink>(&action)) {
+        connections_.open(index, *open);
+    } else if (const auto* send = std::get_if<Overlay::SendOnLink>(&action)) {
+        statistics_.sent(index, send->size());
+        connections_.send(index, *send);
+    } else if (const auto* close = std::get_if<Overlay::CloseLink>(&action)) {
+        connections_.close(index, close->link);
     } else if (const auto* estimate = std::get_if<Overlay::Estimated>(&action)) {
         hosts_[index].estimates.push_back(*estimate);
     } else if (const auto* asked = std::get_if<Overlay::Asked>(&action)) {
@@ -476,7 +491,8 @@ void World::execute(HostIndex index, overlay::Overlay::Action action) {
         hosts_[index].asked.push_back(*asked);
     } else {
         const auto* delivered = std::get_if<Overlay::EventDelivered>(&action);
-        if (delivered != nullptr && on_deliver_) on_deliver_(index, *delivered->event);
+        if (delivered != nullptr && on_deliver_)
+            for_each_event(*delivered->run, [&](const auto& event) { on_deliver_(index, event); });
         statistics_.acted(index, action);
         if (on_act_) on_act_(index, action);
         checkers_.acted(index, action);

@@ -14,7 +14,9 @@
 #include "base/random.hpp"
 #include "overlay/admin/rollout.hpp"
 #include "overlay/overlay.hpp"
+#include "protocol/events/event.hpp"
 #include "sim/checkers.hpp"
+#include "sim/connections.hpp"
 #include "sim/disk.hpp"
 #include "sim/moment.hpp"
 #include "sim/network.hpp"
@@ -54,6 +56,8 @@ struct WorldConfig {
     /// Which hosts announce a boot key; empty: all. Other hosts behave like members of the first
     /// release.
     std::function<bool(HostIndex host)> has_boot_key;
+    /// Which hosts get and serve feeds; empty: all. Other hosts behave like members of 0.6.0.
+    std::function<bool(HostIndex host)> has_feeds;
     /// Patterns of topics that every host sends to their subscribers only.
     std::vector<std::string> subscriber_topics;
     /// See overlay::Settings::summarise.
@@ -104,6 +108,8 @@ public:
     [[nodiscard]] const protocol::SharedMap& state(HostIndex host) const;
     /// Whether the handshake of a copy between two running hosts succeeds.
     [[nodiscard]] bool has_key_to_copy(HostIndex to, HostIndex from);
+    /// Whether a running `client` that asks `member` for feeds passes the handshake of `server`.
+    [[nodiscard]] bool has_key_for_feeds(HostIndex client, MemberId member, HostIndex server);
     /// True if all running hosts have the same map, byte by byte.
     [[nodiscard]] bool has_equal_state() const;
     void run_until(Moment end);
@@ -181,6 +187,8 @@ public:
     void announce_from_outside(const Endpoint& from, const Bytes& bytes);
 
     Outcome<EventSequence> publish(HostIndex host, std::string topic, Bytes payload);
+    /// See protocol::Node::publish_batch.
+    std::vector<protocol::Node::Published> publish_batch(HostIndex host, ByteView batch);
     /// See protocol::Node::publish_at; the time of the host.
     [[nodiscard]] Instant publish_at(HostIndex host) {
         return hosts_[host].overlay->node(clock(host))->publish_at(clock(host));
@@ -226,6 +234,8 @@ public:
     // -- Faults of the network --
     Network& network() { return network_; }
     [[nodiscard]] const Network& network() const { return network_; }
+    /// The TCP connections of feeds, which have faults of their own.
+    Connections& connections() { return connections_; }
     void partition(const std::vector<HostIndex>& island);
     void cut(const std::vector<HostIndex>& from, const std::vector<HostIndex>& to);
     void clog(HostIndex host, Duration duration);
@@ -237,6 +247,10 @@ public:
 
     // -- Observing --
     [[nodiscard]] bool is_up(HostIndex host) const { return hosts_[host].overlay != nullptr; }
+    /// The process is stopped by `stall`.
+    [[nodiscard]] bool is_stalled(HostIndex host) const {
+        return hosts_[host].stalled_until > now_;
+    }
     /// Runs and is not leaving.
     [[nodiscard]] bool is_member(HostIndex host) const {
         return is_up(host) && !hosts_[host].is_leaving;
@@ -326,6 +340,7 @@ private:
     Random random_;
     Random births_;  ///< Identities, boots and seeds of the hosts.
     Network network_;
+    Connections connections_{*this};
     std::shared_ptr<overlay::RecordCache> records_;
     crypto::OverlayKey key_;
     std::uint64_t datagrams_per_second_max_;

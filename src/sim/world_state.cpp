@@ -68,6 +68,12 @@ bool World::has_key_to_copy(HostIndex to, HostIndex from) {
                         shown->key;
 }
 
+bool World::has_key_for_feeds(HostIndex client, MemberId member, HostIndex server) {
+    const auto shown = hosts_[client].overlay->key_for_feeds(clock(client), member);
+    return shown && hosts_[server].overlay->key_to_serve(clock(server), shown->key.id,
+                                                         shown->holder) == shown->key;
+}
+
 /// A stream carries the complete copy at once, or nothing if the other host cannot be reached.
 bool World::copy_state(HostIndex index) {
     const MemberId from = std::exchange(hosts_[index].copy_from, kNobody);

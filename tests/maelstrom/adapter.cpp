@@ -249,7 +249,9 @@ void Adapter::settle(Instant now) {
                        [&](protocol::Events::Send& send) {
                            waiting[send.to].push_back(std::move(send.section));
                        },
-                       [&](const protocol::Events::Deliver& ready) { deliver(*ready.event); },
+                       [&](const protocol::Events::Deliver& ready) { deliver(*ready.run); },
+                       [](const protocol::FeedWanted&) {},  // It has no feeds.
+                       [](const protocol::FeedAbandoned&) {},
                        [](const protocol::Events::Gap&) {},
                    },
                    *action);
@@ -278,9 +280,10 @@ void Adapter::flush(MemberId to, std::vector<wire::Section>& sections) {
                                     {{"type", kPacketType}, {"packets", std::move(packets)}}));
 }
 
-void Adapter::deliver(const protocol::Event& event) {
-    std::string text(as_text(*event.payload));
-    if (event.topic == kCounterTopic) {
+void Adapter::deliver(const protocol::Run& event) {
+    const BatchEntry entry = event.entries.front();
+    std::string text(as_text(entry.payload));
+    if (entry.topic == kCounterTopic) {
         std::uint64_t& row = rows_[event.stream.publisher];
         const auto total = parse_number<std::uint64_t>(text);
         if (total && *total <= kMaelstromRowMax) row = std::max(row, *total);

@@ -86,7 +86,7 @@ private:
 
     void receive_packets(Instant now, const Message& message);
     void settle(Instant now);
-    void deliver(const protocol::Event& event);
+    void deliver(const protocol::Run& event);
     void flush(MemberId to, std::vector<wire::Section>& sections);
 
     Settings settings_;

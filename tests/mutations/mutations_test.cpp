@@ -20,6 +20,7 @@
 #include "sim/testing.hpp"
 #include "sim/testing/admission_world.hpp"
 #include "sim/testing/answer_chaos.hpp"
+#include "sim/testing/feed_scenarios.hpp"
 #include "sim/testing/map_months.hpp"
 #include "sim/testing/service_scenarios.hpp"
 #include "sim/testing/subscriber_days.hpp"
@@ -400,6 +401,13 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
         case end_never_known:
         case repeat_after_restart:
             return subscriber_days;
+        case cut_run_late:
+        case feed_whole_run:
+            return busy_subscriber_days;
+        case feed_never_stalls:
+            return stalled_feeds;
+        case feed_keeps_runs:
+            return relayed_feeds;
         case collect_by_time:
             return shared_state;
         case reset_after_absence:

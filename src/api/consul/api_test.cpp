@@ -317,8 +317,7 @@ TEST_F(Consul, the_last_events_for_this_host_are_listed) {
                                           0,
                                           ++sequence,
                                           {},
-                                          std::string(kEventTopic),
-                                          std::make_shared<Bytes>(text.begin(), text.end())}});
+                                          SharedBatch::of({kEventTopic, as_bytes(text)})}});
         pass();
     };
     const auto waiting = block("event/list?name=deploy");

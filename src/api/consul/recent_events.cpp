@@ -90,7 +90,7 @@ Attempt<void> fire_event(const Call& call) {
                 kConsulEventBytesMax));
     }
     call.control.publish(
-        call.overlay, {std::string(kEventTopic), Bytes(text.begin(), text.end())},
+        call.overlay, control::Publish{std::string(kEventTopic), Bytes(text.begin(), text.end())},
         [reply = call.reply, event](const Outcome<control::PublishReceipt>& receipt) {
             if (!receipt) return reply.refuse(receipt.error());
             json::object fired = event;
@@ -131,10 +131,10 @@ void RecentEvents::catch_up(const std::shared_ptr<control::Log>& log,
 
 void RecentEvents::take(const control::LogItem& item, const control::Services& services) {
     const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
-    if (event == nullptr || event->payload->size() > kConsulEventBytesMax) return;
+    if (event == nullptr || event->payload().size() > kConsulEventBytesMax) return;
     if (event->published_at < started_ && item.seen_at.unix_ms < started_.unix_ms + kReplayMs)
         return;
-    const json::value fields = json_or_null(as_text(*event->payload));
+    const json::value fields = json_or_null(as_text(event->payload()));
     std::string name = string_at(fields, "Name");
     if (name.empty() || !is_meant_for_us(fields, services)) return;
     const EventUuid uuid(event->publisher, event->epoch, event->sequence);

@@ -69,8 +69,7 @@ void handle_batch(Service& service, const CallPointer& call) {
             return call->refuse(allowed.error());
     }
     service.control().publish(
-        call->path_value("overlay"),
-        {.payload = Bytes(batch.begin(), batch.end()), .is_batch = true},
+        call->path_value("overlay"), control::PublishBatch{Bytes(batch.begin(), batch.end())},
         answer(call, [](const Call& asked, const control::PublishReceipt& receipt) {
             asked.reply(encode(BatchReceipt{receipt}));
         }));

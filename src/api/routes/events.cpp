@@ -242,8 +242,8 @@ void handle_publish(Service& service, const CallPointer& call) {
     if (const auto allowed = call->caller.limits().permit_topic(event->topic); !allowed)
         return call->refuse(allowed.error());
     service.control().publish(call->path_value("overlay"),
-                              {std::move(event->topic), std::move(event->payload), event->is_traced,
-                               std::move(event->after)},
+                              control::Publish{std::move(event->topic), std::move(event->payload),
+                                               event->is_traced, std::move(event->after)},
                               answer(call));
 }
 

@@ -33,6 +33,9 @@ public:
 private:
     void take(const control::LogItem& item, std::string_view cursor) override;
     void take(const client::Missed& missed, std::string_view cursor) override;
+    [[nodiscard]] std::size_t window_bytes() const {
+        return wants_batches_ ? kBatchWindowBytes : kSubscriptionWindowBytes;
+    }
     [[nodiscard]] bool wants_batches() const override { return wants_batches_; }
     void take_batch(const control::LogItem& item, ByteView batch, std::string_view cursor) override;
     [[nodiscard]] std::string position(std::string_view type,

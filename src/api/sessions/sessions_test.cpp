@@ -47,7 +47,7 @@ struct Sessions : ::testing::Test {
         return values;
     }
     void append(std::uint64_t sequence, const char* topic = "t") {
-        log.append(LogItem::Event{kPublisher, 3, sequence, {}, topic, nullptr});
+        log.append(LogItem::Event{kPublisher, 3, sequence, {}, SharedBatch::of({topic, {}})});
     }
 
     Bench bench;

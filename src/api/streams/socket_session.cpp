@@ -126,19 +126,20 @@ void SocketSession::handle(PublishMessage message) {
         return;
     }
     ++publishes_in_flight_;
-    control_.publish(overlay(),
-                     {std::move(message.event.topic), std::move(message.event.payload),
-                      message.event.is_traced, std::move(message.event.after)},
-                     [weak = weak_from_this(),
-                      id = message.id](const Outcome<control::PublishReceipt>& receipt) {
-                         const auto alive = weak.lock();
-                         if (!alive) return;
-                         auto* const self = static_cast<SocketSession*>(alive.get());
-                         --self->publishes_in_flight_;
-                         if (!self->is_open()) return;
-                         if (!receipt) return self->refuse(id, to_problem(receipt.error()));
-                         self->send(encode_published(id, *receipt));
-                     });
+    control_.publish(
+        overlay(),
+        control::Publish{std::move(message.event.topic), std::move(message.event.payload),
+                         message.event.is_traced, std::move(message.event.after)},
+        [weak = weak_from_this(),
+         id = message.id](const Outcome<control::PublishReceipt>& receipt) {
+            const auto alive = weak.lock();
+            if (!alive) return;
+            auto* const self = static_cast<SocketSession*>(alive.get());
+            --self->publishes_in_flight_;
+            if (!self->is_open()) return;
+            if (!receipt) return self->refuse(id, to_problem(receipt.error()));
+            self->send(encode_published(id, *receipt));
+        });
 }
 
 void SocketSession::refuse(std::string_view id, const Problem& problem) {

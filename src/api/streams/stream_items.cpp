@@ -41,8 +41,8 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Event& ev
     to.add_if(!after.empty(), "causal_unknown", event.is_causal_unknown,
               {"This daemon did not receive all of `after` before it in time."});
     to.add("published_at_ms", event.published_at.unix_ms);
-    to.add("topic", event.topic);
-    to.add_bytes("payload", event.payload ? as_text(*event.payload) : std::string_view());
+    to.add("topic", event.topic());
+    to.add_bytes("payload", as_text(event.payload()));
 }
 
 void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Gap& gap) {

@@ -66,8 +66,9 @@ public:
         asked_.emplace_back(AskedMember{member});
         return member_of(MemberId(0xbb), "beta", control::MemberStatus::alive);
     }
-    void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply) override {
-        asked_.emplace_back(std::move(wanted));
+    void publish(control::Publication wanted,
+                 control::Reply<control::PublishReceipt> reply) override {
+        std::visit([this](auto& each) { asked_.emplace_back(std::move(each)); }, wanted);
         reply(control::PublishReceipt{"00000000000000aa", 3, 9});
     }
     Outcome<control::gossiperl::StatisticsView> statistics(const std::string&) const override {

@@ -36,10 +36,8 @@ public:
         }
     }
     void append_event(std::string topic, std::string_view payload) {
-        const ByteView bytes = as_bytes(payload);
         append(control::LogItem::Event{"00000000000000aa", 3, next_, WallTime{4000},
-                                       std::move(topic),
-                                       std::make_shared<const Bytes>(bytes.begin(), bytes.end())});
+                                       SharedBatch::of({topic, as_bytes(payload)})});
     }
 
     void read_into(Page& page, std::uint64_t offset, const Filter& filter, std::size_t items_max,
@@ -61,7 +59,7 @@ public:
             if (!passes(*item, filter)) continue;
             page.items.push_back(item);
             const auto* const event = std::get_if<control::LogItem::Event>(&item->what);
-            bytes += event != nullptr && event->payload ? event->payload->size() : 64;
+            bytes += event != nullptr ? event->payload().size() : 64;
         }
     }
     std::uint64_t oldest() const override {
@@ -99,9 +97,9 @@ private:
         const auto* const event = std::get_if<control::LogItem::Event>(&item.what);
         if (event == nullptr) return !filter.topics.empty();
         return std::ranges::any_of(filter.topics, [&](const std::string& pattern) {
-            if (pattern == ">" || pattern == event->topic) return true;
+            if (pattern == ">" || pattern == event->topic()) return true;
             return pattern.ends_with(".>") &&
-                   event->topic.starts_with(pattern.substr(0, pattern.size() - 1));
+                   event->topic().starts_with(pattern.substr(0, pattern.size() - 1));
         });
     }
 

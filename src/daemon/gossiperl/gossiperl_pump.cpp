@@ -194,16 +194,15 @@ void GossiperlPump::on_received(Via via, std::span<const runtime::Received> data
     }
 }
 
-void GossiperlPump::publish(control::Publish wanted,
+void GossiperlPump::publish(control::Publication wanted,
                             control::Reply<control::PublishReceipt> reply) {
-    reply(publish_now(std::move(wanted)));
+    if (auto* const event = std::get_if<control::Publish>(&wanted))
+        return reply(publish_now(std::move(*event)));
+    reply(refuse(Refusal::Code::conflict, "gossiperl overlays take no batches",
+                 "publish each event by itself"));
 }
 
 Outcome<control::PublishReceipt> GossiperlPump::publish_now(control::Publish wanted) {
-    if (wanted.is_batch) {
-        return refuse(Refusal::Code::conflict, "gossiperl overlays take no batches",
-                      "publish each event by itself");
-    }
     GV_TRY_VOID(check_message(wanted.topic, wanted.payload));
     if (wanted.is_traced || !wanted.after.empty()) {
         return refuse(Refusal::Code::conflict,
@@ -314,8 +313,7 @@ void GossiperlPump::note(const Node::MessageSeen& seen) {
     // The old protocol numbers nothing: this is the order in which messages passed here.
     event.sequence = ++passed_;
     event.published_at = runtime::wall_now();
-    event.topic = message.type;
-    event.payload = message.payload;
+    event.entries = SharedBatch::of({message.type, *message.payload});
     news_.push_back({0, event.published_at, std::move(event)});
 }
 

@@ -27,7 +27,8 @@ public:
     ~GossiperlPump() override;
 
     [[nodiscard]] control::GossiperlOverlay* gossiperl() override { return this; }
-    void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply) override;
+    void publish(control::Publication wanted,
+                 control::Reply<control::PublishReceipt> reply) override;
     [[nodiscard]] Outcome<control::MemberView> member(const std::string& member) const override;
     [[nodiscard]] std::vector<control::MemberView> members() const override;
     [[nodiscard]] control::OverlayView view() const override;

@@ -90,13 +90,15 @@ std::map<std::string, std::string> Host::bound() const {
 
 // On this thread if that of the overlay is waiting: the datagrams leave before it could wake up.
 // A batch takes milliseconds, for which DNS and other requests must not wait.
-void Host::publish(const std::string& overlay, control::Publish wanted,
+void Host::publish(const std::string& overlay, control::Publication wanted,
                    control::Reply<control::PublishReceipt> reply) {
     const auto entry = overlays_.find_running(overlay);
-    const bool is_passed = entry && !wanted.is_batch && (*entry)->worker->try_visit([&] {
-        (*entry)->pump->publish(std::move(wanted),
-                                control::from_afar(std::move(reply), way_home()));
-    });
+    const bool is_passed =
+        entry && std::holds_alternative<control::Publish>(wanted) &&
+        (*entry)->worker->try_visit([&] {
+            (*entry)->pump->publish(std::move(wanted),
+                                    control::from_afar(std::move(reply), way_home()));
+        });
     // NOLINTNEXTLINE(bugprone-use-after-move): they were moved only if there was a visit.
     if (!is_passed) Control::publish(overlay, std::move(wanted), std::move(reply));
 }

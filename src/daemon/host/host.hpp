@@ -114,7 +114,7 @@ public:
     void change_gossiperl(const std::string& name, control::gossiperl::Settings settings,
                           control::Reply<void> reply) override;
     std::shared_ptr<control::Log> log(const std::string& overlay) override;
-    void publish(const std::string& overlay, control::Publish wanted,
+    void publish(const std::string& overlay, control::Publication wanted,
                  control::Reply<control::PublishReceipt> reply) override;
     Outcome<void> check_view(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Aggregates>> aggregates(const std::string& overlay) override;

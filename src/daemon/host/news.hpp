@@ -68,8 +68,9 @@ private:
     /// The protocol reuses the memory of a small payload, so another thread needs a copy.
     static void separate(control::LogItem& item) {
         auto* const event = std::get_if<control::LogItem::Event>(&item.what);
-        if (event && event->payload && event->payload->size() <= client::kCopiedPayloadBytes)
-            event->payload = std::make_shared<const Bytes>(*event->payload);
+        if (event == nullptr || !event->entries.bytes) return;
+        std::shared_ptr<const Bytes>& bytes = event->entries.bytes;
+        if (bytes->size() <= client::kCopiedEntriesBytes) bytes = std::make_shared<Bytes>(*bytes);
     }
 
     mutable std::mutex mutex_;

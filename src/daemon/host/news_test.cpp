@@ -9,7 +9,7 @@ namespace {
 
 std::vector<control::LogItem> events(std::size_t count, std::size_t bytes = 0) {
     control::LogItem::Event event;
-    event.payload = std::make_shared<const Bytes>(bytes);
+    event.entries = SharedBatch::of({"", Bytes(bytes)});
     return std::vector<control::LogItem>(count, {0, {}, event});
 }
 

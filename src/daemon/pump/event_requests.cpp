@@ -36,12 +36,17 @@ EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& 
       publishes_(pump.loop,
                  {[this](Instant now) { return publish_at(now); },
                   [this] { overlay_.node(pump_.loop.now())->held_up(); },
-                  [this](control::Publish wanted) { return publish_now(std::move(wanted)); },
+                  [this](control::Publication wanted) { return publish_now(std::move(wanted)); },
                   [this](Instant now) { return pressure_of(overlay_, now); }}) {}
 
-Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wanted) {
+Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publication wanted) {
     GV_TRY_VOID(overlay_.gates().check_may_change());
-    if (wanted.is_batch) return publish_batch(wanted.payload);
+    if (auto* const event = std::get_if<control::Publish>(&wanted))
+        return publish_event(std::move(*event));
+    return publish_batch(std::get<control::PublishBatch>(wanted).entries);
+}
+
+Outcome<control::PublishReceipt> EventRequests::publish_event(control::Publish wanted) {
     protocol::PublishOptions options;
     options.is_traced = wanted.is_traced;
     for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));
@@ -104,7 +109,7 @@ void EventRequests::tell_interest() {
 
 control::LogItem::Event EventRequests::log_item_of(
     const overlay::Overlay::EventDelivered& delivered) {
-    const protocol::Event& event = *delivered.event;
+    const protocol::Run& event = *delivered.run;
     if (spare_events_.empty()) spare_events_.emplace_back();
     control::LogItem::Event item = std::move(spare_events_.back());
     spare_events_.pop_back();
@@ -112,8 +117,7 @@ control::LogItem::Event EventRequests::log_item_of(
     item.epoch = event.stream.epoch.value();
     item.sequence = event.sequence.value();
     item.published_at = event.published_at;
-    item.topic = event.topic;
-    item.payload = content_of(event);
+    item.entries = content_of(event);
     item.channel = event.stream.channel;
     item.is_traced = event.is_traced;
     item.existed_at = event.existed_at + pump_.log_clock_lead();
@@ -126,14 +130,13 @@ void EventRequests::reuse(std::vector<control::LogItem>& news) {
     for (control::LogItem& item : news) {
         auto* const event = std::get_if<control::LogItem::Event>(&item.what);
         if (event == nullptr || spare_events_.size() == kDatagramBatch) continue;
-        event->payload.reset();
+        event->entries = {};
         event->after.clear();
-        event->count = 1;
         spare_events_.push_back(std::move(*event));
     }
 }
 
-void EventRequests::publish(control::Publish wanted,
+void EventRequests::publish(control::Publication wanted,
                             control::Reply<control::PublishReceipt> reply) {
     if (overlay_.node().is_stream_open())
         return publishes_.publish(std::move(wanted), std::move(reply));
@@ -193,7 +196,6 @@ void EventRequests::publish_for_client(overlay::EventOrigin origin, Bytes payloa
 
 void EventRequests::tell_clients(const protocol::Event& event) {
     using Source = overlay::EventOrigin::Source;
-    if (!clients_) return;
     if (event.stream.publisher != overlay_.node().membership().self()) {
         if (!is_refill(event)) clients_->event(event, {Source::other_host, std::nullopt});
         return;
@@ -236,21 +238,23 @@ void EventRequests::leave_clients() {
 
 void EventRequests::on_delivered(const overlay::Overlay::EventDelivered& delivered,
                                  control::LogItem* last) {
-    if (last == nullptr || !join_run(*delivered.event, *last)) pump_.note(log_item_of(delivered));
-    delivered_stream_ = delivered.event->stream;
-    tell_clients(*delivered.event);
+    const protocol::Run& run = *delivered.run;
+    if (last == nullptr || !join_run(run, *last)) pump_.note(log_item_of(delivered));
+    joinable_stream_ = run.entries.count == 1 ? run.stream : wire::StreamId();
+    if (clients_) for_each_event(run, [this](const protocol::Event& each) { tell_clients(each); });
 }
 
-bool EventRequests::join_run(const protocol::Event& event, control::LogItem& last) const {
+// Datagrams carry single events. This is the only place that joins them into runs again.
+bool EventRequests::join_run(const protocol::Run& event, control::LogItem& last) const {
     auto* const run = std::get_if<control::LogItem::Event>(&last.what);
-    if (run == nullptr || event.stream != delivered_stream_ ||
-        event.sequence.value() != run->sequence + run->count)
+    if (run == nullptr || event.entries.count > 1 || event.stream != joinable_stream_ ||
+        event.sequence.value() != run->sequence + run->entries.count)
         return false;
     const bool is_joined = event.published_at == run->published_at && !event.is_traced &&
                            !run->is_traced && !event.has_dependencies && run->after.empty() &&
-                           client::extend_run(*run, {event.topic, *event.payload});
+                           client::extend_run(*run, event.entries.front());
     // Events with one date were published within a millisecond, and the run has one age for all.
-    if (is_joined && run->count == 2) run->existed_at += std::chrono::milliseconds(1);
+    if (is_joined && run->entries.count == 2) run->existed_at += std::chrono::milliseconds(1);
     return is_joined;
 }
 

@@ -12,6 +12,7 @@
 #include "daemon/gossiperl/passed_events.hpp"
 #include "daemon/pump/publish_queue.hpp"
 #include "daemon/pump/pump_context.hpp"
+#include "protocol/events/event.hpp"
 #include "runtime/net/udp_socket.hpp"
 
 namespace grapevine::daemon {
@@ -39,7 +40,7 @@ public:
     Outcome<void> open_clients(OldClients clients);
     /// From now on, the events of other hosts are left to the next start.
     void leave_clients();
-    void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply);
+    void publish(control::Publication wanted, control::Reply<control::PublishReceipt> reply);
     /// What the readers of the log want, as patterns of topics.
     void set_interest(std::vector<std::string> patterns);
 
@@ -54,9 +55,10 @@ public:
 
 private:
     [[nodiscard]] Instant publish_at(Instant now);
-    Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
+    Outcome<control::PublishReceipt> publish_now(control::Publication wanted);
+    Outcome<control::PublishReceipt> publish_event(control::Publish wanted);
     Outcome<control::PublishReceipt> publish_batch(ByteView batch);
-    bool join_run(const protocol::Event& event, control::LogItem& last) const;
+    bool join_run(const protocol::Run& event, control::LogItem& last) const;
     void answer_when_stored(control::PublishReceipt receipt,
                             control::Reply<control::PublishReceipt> reply);
     [[nodiscard]] control::LogItem::Event log_item_of(
@@ -71,8 +73,8 @@ private:
     overlay::Overlay& overlay_ = pump_.overlay;
     const runtime::UdpSocket& socket_;
     Instant started_at_ = pump_.loop.now();
-    Instant published_at_;             ///< When the last `publish_now` ended.
-    wire::StreamId delivered_stream_;  ///< Of the last delivered event.
+    Instant published_at_;            ///< When the last `publish_now` ended.
+    wire::StreamId joinable_stream_;  ///< The stream of the last delivery, if that was one event.
     std::unique_ptr<ClientDoor> clients_;
     std::optional<PassedEvents> passed_;  ///< From `open_clients` until `leave_clients`.
     std::vector<std::string> reader_topics_;

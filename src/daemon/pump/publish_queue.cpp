@@ -9,6 +9,12 @@
 namespace grapevine::daemon {
 namespace {
 
+std::size_t bytes_of(const control::Publication& wanted) {
+    const auto* const event = std::get_if<control::Publish>(&wanted);
+    return event != nullptr ? event->payload.size()
+                            : std::get<control::PublishBatch>(wanted).entries.size();
+}
+
 Refusal refusal_of(const std::optional<control::PressureView>& pressure, std::size_t waiting,
                    std::uint32_t retry_seconds) {
     const std::string again = fmt::format("try again in {} s, or publish less", retry_seconds);
@@ -38,7 +44,7 @@ PublishQueue::~PublishQueue() {
     }
 }
 
-void PublishQueue::publish(control::Publish wanted, Done done) {
+void PublishQueue::publish(control::Publication wanted, Done done) {
     const Instant now = loop_.now();
     const Instant ready_at = hooks_.ready_at(now);
     if (waiting_.empty() && ready_at <= now) {
@@ -46,13 +52,13 @@ void PublishQueue::publish(control::Publish wanted, Done done) {
         return;
     }
     hooks_.held_up();
-    if (auto refusal = check_room(now, wanted.payload.size())) {
+    if (auto refusal = check_room(now, bytes_of(wanted))) {
         ++counters_.refused;
         done(std::unexpected(std::move(*refusal)));
         return;
     }
     ++counters_.delayed;
-    bytes_ += wanted.payload.size();
+    bytes_ += bytes_of(wanted);
     waiting_.push_back({std::move(wanted), std::move(done), now + timeout_});
     if (!timer_.is_armed()) timer_.arm(ready_at);
 }
@@ -80,7 +86,7 @@ void PublishQueue::serve() {
         }
         Waiting next = std::move(waiting_.front());
         waiting_.pop_front();
-        bytes_ -= next.wanted.payload.size();
+        bytes_ -= bytes_of(next.wanted);
         if (ready_at > now) {
             ++counters_.refused;
             next.done(std::unexpected(refusal_of(hooks_.pressure(now), waiting_.size() + 1, 1)));

@@ -33,7 +33,7 @@ public:
         std::function<Instant(Instant)> ready_at;
         /// A request has to wait, or is refused.
         std::function<void()> held_up;
-        std::function<Receipt(control::Publish wanted)> publish;
+        std::function<Receipt(control::Publication wanted)> publish;
         /// The member that slows us down; nothing if the cause is our own network.
         std::function<std::optional<control::PressureView>(Instant)> pressure;
     };
@@ -54,14 +54,14 @@ public:
     PublishQueue& operator=(const PublishQueue&) = delete;
 
     /// Calls `done` exactly once: within this call, or later on this thread.
-    void publish(control::Publish wanted, Done done);
+    void publish(control::Publication wanted, Done done);
 
     [[nodiscard]] std::size_t size() const { return waiting_.size(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
 private:
     struct Waiting {
-        control::Publish wanted;
+        control::Publication wanted;
         Done done;
         Instant until;
     };

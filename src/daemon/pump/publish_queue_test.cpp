@@ -30,17 +30,17 @@ struct Fixture {
             loop,
             PublishQueue::Hooks{[this](Instant now) { return is_held ? now + 1ms : ready_at; },
                                 [this] { ++held_up; },
-                                [this](control::Publish wanted) {
-                                    published.push_back(std::move(wanted.topic));
+                                [this](control::Publication wanted) {
+                                    published.push_back(std::get<control::Publish>(wanted).topic);
                                     return control::PublishReceipt{"01", 1, published.size()};
                                 },
                                 [this](Instant) { return pressure; }},
             timeout);
     }
     void publish(std::string topic, std::size_t bytes = 1) {
-        queue->publish({std::move(topic), Bytes(bytes)}, [this](PublishQueue::Receipt receipt) {
-            receipts.push_back(std::move(receipt));
-        });
+        queue->publish(
+            control::Publish{std::move(topic), Bytes(bytes)},
+            [this](PublishQueue::Receipt receipt) { receipts.push_back(std::move(receipt)); });
     }
 };
 

@@ -67,6 +67,7 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
         return pump->parts_->admin.summarise_later(statements, task);
     };
     settings.is_written_later = true;
+    settings.has_feeds = true;
     pump->write_driver_.emplace(loop, settings.name, pump->sinks_, [pump = pump.get()] {
         pump->overlay_->written();
         if (pump->writes_->is_confirmed()) pump->overlay_->stored(pump->loop_.now());
@@ -112,7 +113,7 @@ Outcome<void> Pump::begin(Starting starting) {
             loop_, settings.name, starting.bind, settings.groups,
             [this](const Endpoint& from, ByteView bytes) { on_announcement(from, bytes); });
     }
-    parts_->map.open_copies(bound());
+    if (auto* const listener = parts_->map.open_copies(bound())) parts_->links.listen(*listener);
     overlay_->advance(loop_.now());
     drain();
     tell_retention();
@@ -424,6 +425,9 @@ void Pump::perform(Instant now) {
                 [&](overlay::Overlay::EventDelivered& delivered) {
                     parts_->events.on_delivered(delivered, news_.empty() ? nullptr : &news_.back());
                 },
+                [&](const overlay::Overlay::OpenLink& wanted) { parts_->links.open(wanted); },
+                [&](overlay::Overlay::SendOnLink& send) { parts_->links.send(std::move(send)); },
+                [&](const overlay::Overlay::CloseLink& close) { parts_->links.close(close.link); },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
                                        overlay_->settings().name, id_text(liar.member));
@@ -548,6 +552,7 @@ control::OverlayView Pump::view() const {
     view.counters.emplace_back("members_left_behind",
                                overlay_->node().events().left_behind(loop_.now()) +
                                    overlay_->node().channels().left_behind(loop_.now()));
+    view.counters.emplace_back("feed_connections", parts_->links.count());
     view.counters.emplace_back("gossip_slowdown", overlay_->node().slowdown());
     view.counters.emplace_back("datagrams_held", writes_->held());
     view.counters.emplace_back("datagrams_held_dropped_total", writes_->dropped());

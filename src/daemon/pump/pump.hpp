@@ -16,6 +16,7 @@
 #include "daemon/pump/admin/admin_requests.hpp"
 #include "daemon/pump/admin/common_watch.hpp"
 #include "daemon/pump/event_requests.hpp"
+#include "daemon/pump/feed_links.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/pump/map/map_requests.hpp"
 #include "daemon/pump/overlay_pump.hpp"
@@ -78,7 +79,8 @@ public:
     void list_members(control::Reply<std::vector<control::MemberView>> reply) override {
         parts_->snapshots.list_members(std::move(reply));
     }
-    void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply) override {
+    void publish(control::Publication wanted,
+                 control::Reply<control::PublishReceipt> reply) override {
         parts_->events.publish(std::move(wanted), std::move(reply));
     }
     void set_interest(std::vector<std::string> patterns) override {
@@ -115,6 +117,7 @@ private:
         PumpContext context;
         EventRequests events;
         NamedQueries named_queries;
+        FeedLinks links{context};
         MapRequests map{context};
         QueryRequests queries{context};
         AdminRequests admin{context};

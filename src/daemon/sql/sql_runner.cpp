@@ -36,8 +36,7 @@ void add_events(const control::Log& log, sql::Snapshot& rows) {
             if (event == nullptr) continue;
             rows.events.push_back(
                 {event->publisher, event->epoch, static_cast<std::int64_t>(event->sequence),
-                 event->topic,
-                 static_cast<std::int64_t>(event->payload ? event->payload->size() : 0),
+                 std::string(event->topic()), static_cast<std::int64_t>(event->payload().size()),
                  event->published_at.unix_ms});
         }
         if (page.next <= offset) return;

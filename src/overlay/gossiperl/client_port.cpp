@@ -151,9 +151,8 @@ std::optional<Letter> ClientPort::letter_of(const protocol::Event& event, const 
         return std::nullopt;
     }
     // Check before encoding up to a megabyte in vain: Base64 only makes it longer.
-    if (event.payload->size() - event.dependency_bytes <= kOldDatagramBytesMax) {
-        Letter letter =
-            wire::gossiperl::make_application(envelope_id(event), type, *content_of(event));
+    if (event.payload->size() <= kOldDatagramBytesMax) {
+        Letter letter = wire::gossiperl::make_application(envelope_id(event), type, *event.payload);
         if (client::datagram_bytes(letter) <= kOldDatagramBytesMax) return letter;
     }
     ++counters_.unsaid_size;

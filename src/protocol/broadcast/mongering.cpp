@@ -42,7 +42,15 @@ void Mongering::configure(const ProtocolConfig& config) {
 
 void Mongering::added(Instant now, const Arrival& arrival) {
     if (arrival.is_repair) return;
-    assert(!hot_.contains(arrival.event));
+    EventKey event = arrival.event;
+    for (std::uint32_t index = 0; index < arrival.count; ++index) {
+        add_hot(now, event, arrival.from);
+        event.sequence = event.sequence.next();
+    }
+}
+
+void Mongering::add_hot(Instant now, const EventKey& event, MemberId from) {
+    assert(!hot_.contains(event));
     if (hot_.size() >= kHotEventsMax) {
         ++counters_.displaced;
         hot_.erase(std::prev(hot_.ranking().end())->second);
@@ -54,9 +62,9 @@ void Mongering::added(Instant now, const Arrival& arrival) {
     Hot hot;
     hot.order = ++last_order_;
     hot.learned_at = now;
-    hot.knowers.add(arrival.from);
-    hot_.put(arrival.event, std::move(hot));
-    answer(now, arrival.from, arrival.event, false, 0);
+    hot.knowers.add(from);
+    hot_.put(event, std::move(hot));
+    answer(now, from, event, false, 0);
 }
 
 void Mongering::duplicate(Instant now, const Arrival& arrival) {

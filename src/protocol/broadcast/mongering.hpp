@@ -131,6 +131,7 @@ private:
     /// It arrived in the present (common) round.
     [[nodiscard]] bool is_of_this_round(Instant now, const Hot& hot) const;
 
+    void add_hot(Instant now, const EventKey& event, MemberId from);
     void gossip(Instant now);
     void end_round();
     /// Sends up to `events_max` hot events that `to` is not known to have. Returns their number.

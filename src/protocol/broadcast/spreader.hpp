@@ -16,7 +16,7 @@
 
 namespace grapevine::protocol {
 
-/// An event, and how it arrived here.
+/// An event, or the first one of a run, and how it arrived here.
 struct Arrival {
     EventKey event;
     /// The member that sent it; kNobody if it was published here.
@@ -28,6 +28,7 @@ struct Arrival {
     /// It has more than kEagerFragmentsMax fragments: only the first one is pushed. That fragment
     /// contains the event's size, and the receiver requests the rest.
     bool is_large = false;
+    std::uint32_t count = 1;  ///< The events of the run.
 };
 
 /// Decides which members get an event and which get only an announcement of it. This is the
@@ -36,10 +37,11 @@ struct Arrival {
 /// of `Events` gets the event there. A machine (protocol/machine.hpp) behind a virtual interface.
 class Spreader {
 public:
-    /// Send the event to `to` now, unless it is no longer retained.
+    /// Send `count` events of one run to `to` now, unless they are no longer retained.
     struct Push {
         MemberId to;
         EventKey event;
+        std::uint32_t count = 1;
     };
     /// Send `to` our frontiers of these streams.
     struct Announce {
@@ -70,6 +72,9 @@ public:
         (void)stream;
         return kNobody;
     }
+
+    /// The member from which to request a busy stream as a feed; kNobody if there is none.
+    [[nodiscard]] virtual MemberId feeder(const wire::StreamId& /*stream*/) { return kNobody; }
 
     /// The view has changed: `member` joined (again), or left.
     virtual void peer_joined(Instant now, MemberId member) = 0;

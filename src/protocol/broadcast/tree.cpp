@@ -44,7 +44,7 @@ void Tree::added(Instant now, const Arrival& arrival) {
     }
     for (const Link& link : branch.links) {
         if (!link.is_eager || link.to == arrival.from || link.to == stream.publisher) continue;
-        outbox_.push(Push{link.to, arrival.event});
+        outbox_.push(Push{link.to, arrival.event, arrival.count});
     }
     if (!is_left_to_probes(now, arrival)) announce_soon(now, stream, false);
 }
@@ -270,6 +270,13 @@ void Tree::announce() {
 MemberId Tree::upstream(const wire::StreamId& stream) const {
     const auto found = branches_.find(tree_of(stream));
     return found == branches_.end() ? kNobody : found->second.parent;
+}
+
+MemberId Tree::feeder(const wire::StreamId& stream) {
+    refresh_neighbours();
+    // The publisher of a channel need not be its member, and that of another zone is no neighbour.
+    const bool is_direct = is_star_ && (stream.channel != 0 || contains(roots_, stream.publisher));
+    return is_direct ? stream.publisher : upstream(stream);
 }
 
 std::vector<MemberId> Tree::eager_links(const wire::StreamId& stream) const {

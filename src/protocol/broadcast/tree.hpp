@@ -97,6 +97,8 @@ public:
 
     /// The parent in the stream's tree.
     [[nodiscard]] MemberId upstream(const wire::StreamId& stream) const override;
+    /// The publisher in a star, and otherwise the parent.
+    [[nodiscard]] MemberId feeder(const wire::StreamId& stream) override;
     /// Members to which we send events on, except those that come from them.
     [[nodiscard]] std::vector<MemberId> eager_links(const wire::StreamId& stream) const;
     [[nodiscard]] std::size_t stream_count() const { return branches_.size(); }

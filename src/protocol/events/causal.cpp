@@ -7,25 +7,25 @@
 namespace grapevine::protocol {
 namespace {
 
-std::size_t bytes_of(const std::variant<SharedEvent, Causal::Gap>& item) {
-    const auto* event = std::get_if<SharedEvent>(&item);
+std::size_t bytes_of(const std::variant<SharedRun, Causal::Gap>& item) {
+    const auto* event = std::get_if<SharedRun>(&item);
     return event != nullptr ? cost_of(**event) : kEventOverheadBytes;
 }
 
-wire::StreamId stream_of(const std::variant<SharedEvent, Causal::Gap>& item) {
-    const auto* event = std::get_if<SharedEvent>(&item);
+wire::StreamId stream_of(const std::variant<SharedRun, Causal::Gap>& item) {
+    const auto* event = std::get_if<SharedRun>(&item);
     return event != nullptr ? (*event)->stream : std::get<Causal::Gap>(item).stream;
 }
 
 /// The first sequence of the item.
-EventSequence first_of(const std::variant<SharedEvent, Causal::Gap>& item) {
-    const auto* event = std::get_if<SharedEvent>(&item);
+EventSequence first_of(const std::variant<SharedRun, Causal::Gap>& item) {
+    const auto* event = std::get_if<SharedRun>(&item);
     return event != nullptr ? (*event)->sequence : std::get<Causal::Gap>(item).first;
 }
 
 }  // namespace
 
-void Causal::offer(Instant now, SharedEvent event) {
+void Causal::offer(Instant now, SharedRun event) {
     const wire::StreamId stream = event->stream;
     offer(now, stream, Item(std::move(event)));
 }
@@ -43,7 +43,8 @@ void Causal::offer(Instant now, const wire::StreamId& stream, Item item) {
         timers_.emplace(now + patience_, stream);
         block(queue, unmet->stream);
     }
-    ++counters_.held;
+    const auto* const run = std::get_if<SharedRun>(&item);
+    counters_.held += run != nullptr ? (*run)->entries.count : 1;
     ++waiting_count_;
     waiting_bytes_ += bytes_of(item);
     queue->second.items.push_back({std::move(item), now + patience_});
@@ -60,7 +61,7 @@ bool Causal::is_told(const EventKey& event) const {
 }
 
 std::optional<EventKey> Causal::first_unmet(const Item& item) const {
-    const auto* event = std::get_if<SharedEvent>(&item);
+    const auto* event = std::get_if<SharedRun>(&item);
     if (event == nullptr) return std::nullopt;
     for (const EventKey& dependency : (*event)->after) {
         if (dependency.stream == (*event)->stream) continue;
@@ -82,7 +83,7 @@ void Causal::unblock(Queues::iterator queue) {
 }
 
 void Causal::tell(const Item& item, bool is_unknown) {
-    if (const auto* event = std::get_if<SharedEvent>(&item)) {
+    if (const auto* event = std::get_if<SharedRun>(&item)) {
         is_unknown = is_unknown && !(*event)->after.empty();
         if (is_unknown) ++counters_.unknown;
         outbox_.push(Deliver{*event, is_unknown});

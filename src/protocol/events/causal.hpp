@@ -16,7 +16,7 @@
 #include "base/limits.hpp"
 #include "base/outbox.hpp"
 #include "base/time.hpp"
-#include "protocol/events/event.hpp"
+#include "protocol/events/run.hpp"
 #include "protocol/limits.hpp"
 
 namespace grapevine::protocol {
@@ -48,7 +48,7 @@ class Causal {
 public:
     /// Events are delivered in order per publisher, each once.
     struct Deliver {
-        SharedEvent event;
+        SharedRun run;
         /// Events that it depends on were not delivered before the wait ended.
         bool is_causal_unknown = false;
     };
@@ -83,7 +83,7 @@ public:
 
     /// Takes the next event of a stream, or the next gap in it, in the order of the stream. They
     /// are delivered in that order.
-    void offer(Instant now, SharedEvent event);
+    void offer(Instant now, SharedRun event);
     void offer(Instant now, const Gap& gap) { offer(now, gap.stream, Item(gap)); }
     /// `stream` has advanced, perhaps without an event or a gap: checks what waits for it.
     void moved(const wire::StreamId& stream) { wake(stream); }
@@ -101,7 +101,7 @@ public:
     void check_invariants() const;
 
 private:
-    using Item = std::variant<SharedEvent, Gap>;
+    using Item = std::variant<SharedRun, Gap>;
     struct Waiting {
         Item item;
         Instant until{};
@@ -151,7 +151,7 @@ struct Dependencies {
 Result<Dependencies> decode_dependencies(ByteView payload);
 
 /// Fills in the dependencies of `event` from its payload, which must be checked before.
-void read_dependencies(Event& event);
+void read_dependencies(Run& event);
 
 /// The newest event of each stream in `after`, sorted: the dependencies that an event names.
 std::vector<EventKey> newest_of_each(std::vector<EventKey> after);

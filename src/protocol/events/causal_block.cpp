@@ -45,9 +45,9 @@ Result<Dependencies> decode_dependencies(ByteView payload) {
     return dependencies;
 }
 
-void read_dependencies(Event& event) {
+void read_dependencies(Run& event) {
     if (!event.has_dependencies) return;
-    auto dependencies = decode_dependencies(*event.payload);
+    auto dependencies = decode_dependencies(event.entries.front().payload);
     assert(dependencies && "nothing is taken in before its first fragment has been checked");
     event.after = std::move(dependencies->after);
     event.dependency_bytes = dependencies->bytes;

@@ -22,15 +22,14 @@ EventKey key(std::uint64_t publisher, std::uint64_t sequence) {
     return {{MemberId(publisher), Epoch(1)}, EventSequence(sequence)};
 }
 
-SharedEvent event(std::uint64_t publisher, std::uint64_t sequence, std::vector<EventKey> after = {},
-                  std::size_t bytes = 0) {
-    Event made{key(publisher, sequence).stream,
-               EventSequence(sequence),
-               {},
-               "t",
-               std::make_shared<const Bytes>(bytes)};
+SharedRun event(std::uint64_t publisher, std::uint64_t sequence, std::vector<EventKey> after = {},
+                std::size_t bytes = 0) {
+    Run made{key(publisher, sequence).stream,
+             EventSequence(sequence),
+             {},
+             SharedBatch::of({"t", Bytes(bytes)})};
     made.after = std::move(after);
-    return std::make_shared<const Event>(std::move(made));
+    return std::make_shared<const Run>(std::move(made));
 }
 
 /// Streams that come in order, each event put into the machine as it comes.
@@ -43,7 +42,7 @@ struct Fixture {
                   }};
     Instant now{};
 
-    void comes(const SharedEvent& event) {
+    void comes(const SharedRun& event) {
         come[event->stream] = event->sequence.value();
         causal.offer(now, event);
     }
@@ -62,8 +61,8 @@ struct Fixture {
         for (const auto& action : drain(causal)) {
             if (!text.empty()) text += ' ';
             if (const auto* tell = std::get_if<Causal::Deliver>(&action)) {
-                text += std::to_string(tell->event->stream.publisher.value()) + "." +
-                        std::to_string(tell->event->sequence.value()) +
+                text += std::to_string(tell->run->stream.publisher.value()) + "." +
+                        std::to_string(tell->run->sequence.value()) +
                         (tell->is_causal_unknown ? "?" : "");
             } else {
                 const auto& gap = std::get<Causal::Gap>(action);
@@ -246,7 +245,7 @@ using test::EventNetwork;
 /// The position of an event among those delivered to a member; nothing if it was not delivered.
 std::optional<std::size_t> place_of(const EventNetwork::Told& told, const EventKey& wanted) {
     for (std::size_t place = 0; place < told.events.size(); ++place) {
-        const Event& event = *told.events[place];
+        const Run& event = *told.events[place];
         if (EventKey{event.stream, event.sequence} == wanted) return place;
     }
     return std::nullopt;
@@ -290,7 +289,7 @@ ChainResult run_chains(std::uint64_t seed, double loss, Duration patience) {
         EXPECT_EQ(told.disorder, 0U);
         result.told += told.events.size();
         result.flagged += told.flagged.size();
-        for (const SharedEvent& event : told.events) {
+        for (const SharedRun& event : told.events) {
             if (event->after.empty() || told.flagged.contains({event->stream, event->sequence})) {
                 continue;
             }
@@ -331,9 +330,10 @@ TEST(CausalEvents, the_largest_event_has_room_for_the_most_dependencies) {
     }
     network.publish(1, "film", Bytes(kEventPayloadBytesMax, 7), options);
     EXPECT_TRUE(network.run_until([&] { return !network.at(2).told.events.empty(); }, 60s));
-    const Event& event = *network.at(2).told.events.at(0);
+    const auto& event = *network.at(2).told.events.at(0);
     EXPECT_EQ(event.after, options.after);
-    EXPECT_EQ(*content_of(event), Bytes(kEventPayloadBytesMax, 7));
+    EXPECT_TRUE(
+        std::ranges::equal(content_of(event).front().payload, Bytes(kEventPayloadBytesMax, 7)));
 
     options.after.push_back(key(99, 1));
     EXPECT_FALSE(network.at(1).events->publish(network.now(), {}, "t", {}, options));

@@ -411,6 +411,7 @@ void Channels::refresh_channel(Instant now, std::uint32_t number, const Need& ne
     if (is_new) {
         slot = std::make_unique<Channel>(self_, epoch_, config_, number, random_.next());
         slot->events.ask_elsewhere(elsewhere_);
+        slot->events.use_feeds(feed_checks_);
         slot->events.ask_presence([&circle = slot->circle](MemberId member) {
             return circle.members.contains(member) || circle.publishers.contains(member);
         });

@@ -79,7 +79,8 @@ public:
         std::string_view key;
         std::string value;
     };
-    using Action = std::variant<Events::Send, Events::Deliver, Events::Gap, Write>;
+    using Action =
+        std::variant<Events::Send, Events::Deliver, Events::Gap, FeedWanted, FeedAbandoned, Write>;
 
     struct Counters {
         std::uint64_t dropped_foreign = 0;  ///< Sections of channels that we are not in.
@@ -116,6 +117,18 @@ public:
     /// As in `Events`, on a channel that `channel_of` has named.
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::uint32_t channel,
                                    std::string topic, Bytes payload, PublishOptions options);
+    /// Gives the bus of a channel one input, and takes its actions. `input` is not called if we are
+    /// not in that channel.
+    template <typename Input>
+    void with_bus(Instant now, std::uint32_t channel, Input input) {
+        if (!is_begun_) refresh(now);
+        const auto found = channels_.find(channel);
+        if (found == channels_.end()) return;
+        input(found->second->events);
+        drain(*found->second);
+    }
+    /// See `Events::use_feeds`. Call it before any input.
+    void use_feeds(FeedChecks checks) { feed_checks_ = std::move(checks); }
     [[nodiscard]] Instant publish_at(Instant now);
     void held_up() {
         for (auto& [number, channel] : channels_) channel->events.held_up();
@@ -224,6 +237,7 @@ private:
     const std::vector<std::string> marked_;
     Random random_;
     Causal::HasPassed elsewhere_;
+    FeedChecks feed_checks_;
 
     /// Patterns of local subscribers, and the times at which they end.
     std::map<std::string, Instant> interest_;

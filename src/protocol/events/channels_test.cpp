@@ -27,7 +27,7 @@ struct Host {
     MemberId id;
     Record record;
     std::unique_ptr<Channels> channels;
-    std::vector<SharedEvent> told;
+    std::vector<SharedRun> told;
     std::vector<Events::Gap> gaps;
     std::uint64_t fragments = 0;  ///< That reached it.
     bool is_up = true;
@@ -104,8 +104,10 @@ private:
                       EXPECT_NE(Channels::channel_of(sent.section), 0U);
                       send(host.id, sent.to, sent.section);
                   },
-                  [&](const Events::Deliver& told) { host.told.push_back(told.event); },
+                  [&](const Events::Deliver& told) { host.told.push_back(told.run); },
                   [&](const Events::Gap& gap) { host.gaps.push_back(gap); },
+                  [](const FeedWanted&) { ADD_FAILURE() << "it has no feeds"; },
+                  [](const FeedAbandoned&) { ADD_FAILURE() << "it has no feeds"; },
                   [&](const Channels::Write& write) { write_record(host, write); },
               });
         host.channels->check_invariants();
@@ -121,7 +123,7 @@ private:
 /// The sequences of one publisher's events, in the order of delivery.
 std::vector<std::uint64_t> told_of(const Host& host, std::uint64_t publisher) {
     std::vector<std::uint64_t> sequences;
-    for (const SharedEvent& event : host.told) {
+    for (const SharedRun& event : host.told) {
         if (event->stream.publisher == MemberId{publisher}) {
             sequences.push_back(event->sequence.value());
         }

@@ -43,7 +43,7 @@ private:
 
 struct EventNode {
     struct Told {
-        std::vector<SharedEvent> events;
+        std::vector<SharedRun> events;
         std::vector<Events::Gap> gaps;
         /// The next sequence of each stream, to check that all events come once and in order.
         std::map<wire::StreamId, std::uint64_t> next;
@@ -168,9 +168,10 @@ private:
                                         send(node.id, sent.to, sent.section);
                                 },
                                 [&](const Events::Deliver& told) {
-                                    const Event& event = *told.event;
-                                    tell(node.told, event.stream, event.sequence.value(), 1);
-                                    node.told.events.push_back(told.event);
+                                    const Run& event = *told.run;
+                                    tell(node.told, event.stream, event.sequence.value(),
+                                         event.entries.count);
+                                    node.told.events.push_back(told.run);
                                     if (told.is_causal_unknown) {
                                         node.told.flagged.insert({event.stream, event.sequence});
                                     }
@@ -182,6 +183,8 @@ private:
                                          gap.last.value() - gap.first.value() + 1);
                                     node.told.gaps.push_back(gap);
                                 },
+                                [](const FeedWanted&) { assert(false && "it has no feeds"); },
+                                [](const FeedAbandoned&) { assert(false && "it has no feeds"); },
                             });
         node.events->check_invariants();
     }

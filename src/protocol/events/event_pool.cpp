@@ -4,42 +4,44 @@
 
 namespace grapevine::protocol {
 
-std::shared_ptr<Event> EventPool::make(ByteView payload) {
+std::shared_ptr<Run> EventPool::make(const BatchEntry& entry) {
     Blank blank = take();
-    // The retention counts sizes, so a payload must not keep much more memory than it needs.
+    // The retention counts sizes, so a run must not keep much more memory than it needs.
     constexpr std::size_t kSlackBytes = 64;
-    if (blank.payload.capacity() > payload.size() + payload.size() / 4 + kSlackBytes)
-        blank.payload = Bytes();
-    blank.payload.assign(payload.begin(), payload.end());
-    return std::move(blank.event);
+    if (blank.entries.capacity() > entry.size() + entry.size() / 4 + kSlackBytes)
+        blank.entries = Bytes();
+    blank.entries.clear();
+    blank.entries.reserve(entry.size());
+    append_batch_entry(blank.entries, entry);
+    return std::move(blank.run);
 }
 
-std::shared_ptr<Event> EventPool::make(Bytes&& payload) {
+std::shared_ptr<Run> EventPool::make(Bytes&& entries, std::uint32_t count) {
     Blank blank = take();
-    blank.payload = std::move(payload);
-    return std::move(blank.event);
+    blank.entries = std::move(entries);
+    blank.run->entries.count = count;
+    return std::move(blank.run);
 }
 
 EventPool::Blank EventPool::take() {
-    std::shared_ptr<Event> event;
+    std::shared_ptr<Run> run;
     if (spares_.empty()) {
-        event = std::make_shared<Event>();
-        event->payload = std::make_shared<Bytes>();
+        run = std::make_shared<Run>();
+        run->entries.bytes = std::make_shared<Bytes>();
     } else {
-        event = std::move(spares_.back());
+        run = std::move(spares_.back());
         spares_.pop_back();
-        event->topic.clear();
-        *event = Event{.topic = std::move(event->topic), .payload = std::move(event->payload)};
+        *run = Run{.entries = {std::move(run->entries.bytes)}};
     }
-    Bytes& payload = *std::const_pointer_cast<Bytes>(event->payload);
-    return {std::move(event), payload};
+    Bytes& entries = *std::const_pointer_cast<Bytes>(run->entries.bytes);
+    return {std::move(run), entries};
 }
 
-void EventPool::give_back(SharedEvent event) {
-    const bool is_unused = event.use_count() == 1 && event->payload.use_count() == 1;
-    if (!is_unused || event->payload->size() > kReusedBytesMax || spares_.size() == kSparesMax)
+void EventPool::give_back(SharedRun run) {
+    const bool is_unused = run.use_count() == 1 && run->entries.bytes.use_count() == 1;
+    if (!is_unused || run->entries.view().size() > kReusedBytesMax || spares_.size() == kSparesMax)
         return;
-    spares_.push_back(std::const_pointer_cast<Event>(std::move(event)));
+    spares_.push_back(std::const_pointer_cast<Run>(std::move(run)));
 }
 
 }  // namespace grapevine::protocol

@@ -20,19 +20,15 @@ namespace {
 /// fills long before `repair_delay` is over.
 constexpr std::size_t kOvertakenCount = 64;
 
-bool is_large(std::size_t total_bytes) {
-    return fragment_count_of(total_bytes) > kEagerFragmentsMax;
-}
-
 /// How a completed event arrived; `from` sent its last part.
 Arrival arrival_of(const Stream::Completed& whole, MemberId from) {
-    const Event& event = *whole.event;
+    const Run& event = *whole.run;
     const bool is_repair = whole.pushed_by == kNobody;
     return {{event.stream, event.sequence},
             is_repair ? from : whole.pushed_by,
             event.hops,
             is_repair,
-            is_large(event.payload->size())};
+            is_large(event)};
 }
 
 /// The same for a fragment that came without a request.
@@ -125,34 +121,54 @@ Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string t
     }
     const Bytes block = encode_dependencies(after);
     payload.insert(payload.begin(), block.begin(), block.end());
+    const std::shared_ptr<Run> run = retention_.pool().make({topic, payload});
+    run->published_at = wall;
+    run->has_dependencies = !after.empty();
+    run->is_traced = options.is_traced;
+    run->after = std::move(after);
+    run->dependency_bytes = block.size();
+    return add_own(now, run, options.gather);
+}
+
+EventSequence Events::publish_run(Instant now, WallTime wall, ByteView entries,
+                                  std::uint32_t count) {
+    const auto run = retention_.pool().make(Bytes(entries.begin(), entries.end()), count);
+    run->published_at = wall;
+    return add_own(now, run, {});
+}
+
+EventSequence Events::add_own(Instant now, const std::shared_ptr<Run>& run, Duration gather) {
     now_ = std::max(now_, now);
     Flow& flow = flows_.at(own_);
-    const EventSequence sequence = flow.stream.append();
-    const std::shared_ptr<Event> event = retention_.pool().make(std::move(payload));
-    *event = {own_,           sequence,          wall, std::move(topic), std::move(event->payload),
-              !after.empty(), options.is_traced, 0,    std::move(after), block.size()};
-    event->existed_at = now;
+    const std::uint32_t count = run->entries.count;
+    const EventSequence first = flow.stream.append(count);
+    run->stream = own_;
+    run->sequence = first;
+    run->existed_at = now;
     flow.active_at = now;
     quiet_rounds_ = 0;
-    pace_.published(now);
-    // Without digests something else repairs losses, and no driver waits for `publish_at`.
-    if (config_.has_frontier_digests) {
+    // The window charges each event an overhead, because a receiver may have to retain them singly.
+    run->entries.for_each([&, sequence = first.value()](const BatchEntry& entry) mutable {
+        pace_.published(now);
+        // Without digests something else repairs losses, and no driver waits for `publish_at`.
+        if (!config_.has_frontier_digests) return;
         using enum SendWindow::Size;
-        window_.published(now, sequence.value(), cost_of(*event),
-                          event->payload->size() > kFragmentBytesMax ? large : small);
-    }
-    keep(now, event);
-    ++counters_.published;
-    ++counters_.delivered;
-    causal_.offer(now, event);
+        const std::size_t cost = entry.topic.size() + entry.payload.size() + kEventOverheadBytes;
+        window_.published(now, sequence++, cost,
+                          entry.payload.size() > kFragmentBytesMax ? large : small);
+    });
+    keep(now, run);
+    counters_.published += count;
+    counters_.delivered += count;
+    causal_.offer(now, run);
     tell_subscribers();
-    const Arrival arrival{{own_, sequence}, kNobody, 0, false, is_large(event->payload->size())};
-    trace(now, *event, flow, arrival);
+    const Arrival arrival{{own_, first}, kNobody, 0, false, is_large(*run), count};
+    trace(now, *run, flow, arrival);
     spreader_->added(now, arrival);
-    const Duration gather = std::max(options.gather, config_.event_gather);
+    gather = std::max(gather, config_.event_gather);
     if (gather == Duration::zero()) push_gathered();  // Earlier events go first.
     spread(now, gather);
-    return sequence;
+    return first;
 }
 
 void Events::handle(Instant now, MemberId from, const wire::Section& section) {
@@ -188,6 +204,8 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
     flow->event_bytes = fragment.total_bytes;
     flow->repair.note_sent(from, sequence);
     note_publisher(now, from, *flow);
+    // The feed brings the whole event, so its parts would only take memory.
+    if (flow->feed.is_running() && is_large(fragment.total_bytes)) return settle(now, *flow);
     const bool was_asked = flow->repair.arrived(now, {sequence, fragment.index}, load_);
     Stream::Completed whole;
     const MemberId pushed_by = was_asked ? kNobody : from;
@@ -206,11 +224,12 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
             if (sequence == flow->repair.hole().first) flow->repair.refresh_hole(now);
             break;
         case Stream::Verdict::complete:
-            whole.event->existed_at = now - std::chrono::milliseconds(fragment.age_ms);
+            whole.run->existed_at = now - std::chrono::milliseconds(fragment.age_ms);
             // Events that we had to request are old, and others request them themselves. Sending
             // them on would cause several copies of all missed events after each partition.
-            keep(now, whole.event);
-            trace(now, *whole.event, *flow, arrival_of(whole, from));
+            keep(now, whole.run);
+            flow->feed.count(now, fragment.total_bytes);
+            trace(now, *whole.run, *flow, arrival_of(whole, from));
             spreader_->added(now, arrival_of(whole, from));
             [[fallthrough]];
         case Stream::Verdict::partial:
@@ -227,11 +246,11 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
         if (flow->repair.in_flight().empty()) return schedule(*flow, now);
         return request(now, *flow);
     }
-    if (whole.event && flow->stream.waiting_count() == kOvertakenCount)
+    if (whole.run && flow->stream.waiting_count() == kOvertakenCount)
         schedule(*flow, std::min(flow->due, now + config_.repair_delay / 8));
 }
 
-void Events::trace(Instant now, const Event& event, const Flow& flow, const Arrival& arrival) {
+void Events::trace(Instant now, const Run& event, const Flow& flow, const Arrival& arrival) {
     if (!event.is_traced) return;
     const std::uint64_t sequence = event.sequence.value();
     const bool is_revealed =
@@ -246,6 +265,7 @@ void Events::settle(Instant now, Flow& flow) {
     deliver_ready(now, flow);
     const Stream& stream = flow.stream;
     flow.repair.drop_below(stream.head(), load_);
+    want_feed(now, flow);
     if (!stream.is_behind()) {
         flow.repair.attempt = 0;
         if (flow.due == kNever) return;
@@ -280,10 +300,10 @@ void Events::deliver_ready(Instant now, Flow& flow) {
             causal_.offer(now, gap);
             continue;
         }
-        SharedEvent event = std::get<SharedEvent>(std::move(*ready));
+        SharedRun event = std::get<SharedRun>(std::move(*ready));
         if (marks_.starts().contains(id))
             mark_start(now, id, event->sequence.value() - 1, event->existed_at);
-        ++counters_.delivered;
+        counters_.delivered += event->entries.count;
         if (GV_MUTANT(deliver_twice) && event->sequence.value() % 8 == 0) {
             causal_.offer(now, event);
         }
@@ -300,8 +320,8 @@ bool Events::has_passed(const EventKey& event) const {
     return flow->second.stream.highest() >= event.sequence.value();
 }
 
-void Events::keep(Instant now, const SharedEvent& event) {
-    retention_.add(now, event);
+void Events::keep(Instant now, const SharedRun& run) {
+    retention_.add(now, run);
     expire_retention(now);
 }
 

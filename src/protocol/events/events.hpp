@@ -21,15 +21,16 @@
 #include "base/time.hpp"
 #include "protocol/broadcast/spreader.hpp"
 #include "protocol/events/causal.hpp"
-#include "protocol/events/event.hpp"
 #include "protocol/events/expired_streams.hpp"
 #include "protocol/events/pressure.hpp"
 #include "protocol/events/publish_options.hpp"
 #include "protocol/events/repair.hpp"
 #include "protocol/events/retention.hpp"
+#include "protocol/events/run.hpp"
 #include "protocol/events/send_window.hpp"
 #include "protocol/events/stream.hpp"
 #include "protocol/events/stream_marks.hpp"
+#include "protocol/feeds/feed_demand.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/machine.hpp"
@@ -117,6 +118,10 @@ namespace grapevine::protocol {
 /// member. They are sent when the first of all has waited for that time; above kGatheredMax, at
 /// once.
 ///
+/// Feeds (events_feeds.cpp). A member gets a busy stream, or one of which it lacks much, as whole
+/// runs over a connection. Its source pushes no fragments to it meanwhile, and it requests none.
+/// Everything else goes on, so that datagrams can take over at any time.
+///
 /// Back-pressure (pressure.hpp). A member that gets a stream more slowly than it is published
 /// reports this to its parent in the tree every half `frontier_interval`. Each member on the way
 /// passes on the worst report that it got, and at the publisher `publish_at` says when the next
@@ -134,7 +139,7 @@ public:
     };
     using Deliver = Causal::Deliver;
     using Gap = Causal::Gap;
-    using Action = std::variant<Send, Deliver, Gap>;
+    using Action = std::variant<Send, Deliver, Gap, FeedWanted, FeedAbandoned>;
 
     struct Counters {
         std::uint64_t published = 0;
@@ -205,6 +210,9 @@ public:
     /// changed. We deliver our own events to our subscribers too.
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                    PublishOptions options = {});
+    /// Publishes a run whose entries have passed `check_publish` and `fits_run`. Returns the first
+    /// sequence.
+    EventSequence publish_run(Instant now, WallTime wall, ByteView entries, std::uint32_t count);
     /// What `publish` checks of topic and payload.
     static Outcome<void> check_publish(std::string_view topic, ByteView payload);
 
@@ -243,6 +251,19 @@ public:
     /// `section` is one of the sections of events.
     void handle(Instant now, MemberId from, const wire::Section& section);
 
+    /// Without these checks, all events travel in datagrams.
+    void use_feeds(FeedChecks checks) { feed_checks_ = std::move(checks); }
+    /// A connection to `source` is open after a `FeedWanted`. Returns the first event to ask for;
+    /// nothing if the stream needs no feed any more.
+    [[nodiscard]] std::optional<EventSequence> begin_feed(const wire::StreamId& stream,
+                                                          MemberId source);
+    /// Takes a valid run of a feed, with the hops of its sender. `highest` is the last event that
+    /// `source` has. Returns false if the feed should stop.
+    [[nodiscard]] bool handle_run(Instant now, MemberId source, std::shared_ptr<Run> run,
+                                  EventSequence highest);
+    /// The feed has ended for any reason, and datagrams take over.
+    void end_feed(Instant now, const wire::StreamId& stream, MemberId source);
+
     /// The summary in a ping shows that `peer` has other frontiers than we. Compares them, at most
     /// every half `frontier_interval` (all peers together).
     void peer_differs(Instant now, MemberId peer) { exchange_soon(now, peer); }
@@ -273,6 +294,14 @@ public:
     [[nodiscard]] bool retains(const EventKey& event) const {
         return retention_.find(event) != nullptr;
     }
+    /// The run with this event; null if it is not retained. Valid until the next input.
+    [[nodiscard]] const Run* retained(const EventKey& event) const {
+        return retention_.find(event);
+    }
+    /// The events of `stream` that we offer; none if we do not follow it.
+    [[nodiscard]] wire::EventFrontier::Item frontier(const wire::StreamId& stream) const;
+    /// Events of `stream` are known to exist, and are missing here.
+    [[nodiscard]] bool is_behind(const wire::StreamId& stream) const;
     [[nodiscard]] const Spreader& spreader() const { return *spreader_; }
     [[nodiscard]] std::size_t retained_bytes() const { return retention_.bytes(); }
     [[nodiscard]] std::size_t stream_count() const { return flows_.size(); }
@@ -306,6 +335,7 @@ private:
         Instant active_at{};   ///< When its frontier last moved.
         Backlog backlog{};
         std::size_t event_bytes = 0;  ///< Of the event of its last fragment.
+        FeedDemand feed{};
     };
     /// The worst report that we received about one stream of another publisher.
     struct Relayed {
@@ -342,15 +372,16 @@ private:
     }
     Flows::iterator close(Flows::iterator flow);
     void note_publisher(Instant now, MemberId from, Flow& flow);
-    void keep(Instant now, const SharedEvent& event);
+    EventSequence add_own(Instant now, const std::shared_ptr<Run>& run, Duration gather);
+    void keep(Instant now, const SharedRun& run);
     void expire_retention(Instant now);
     /// Notes how a traced event arrived.
-    void trace(Instant now, const Event& event, const Flow& flow, const Arrival& arrival);
+    void trace(Instant now, const Run& event, const Flow& flow, const Arrival& arrival);
     /// Carries out the actions of the spreader.
     void spread(Instant now) { spread(now, config_.event_gather); }
     void spread(Instant now, Duration gather);
-    void push(Instant now, Duration gather, MemberId to, const EventKey& key);
-    void push_now(MemberId to, const EventKey& key);
+    void push(Instant now, Duration gather, const Spreader::Push& events);
+    void push_now(const Spreader::Push& events);
     void announce(MemberId to, const std::vector<wire::StreamId>& streams);
     void tell(MemberId to, wire::Section section);
     /// Delivers events that are ready, and sets the repair timer if events are missing.
@@ -383,8 +414,19 @@ private:
     void turn_from(Instant now, Flow& flow, MemberId from);
     bool answer_range(MemberId to, wire::StreamId id, const wire::EventRequest::Range& range,
                       std::size_t& left);
-    void send_parts(MemberId to, const Event& event, std::uint16_t first, std::uint16_t count,
-                    std::size_t& left);
+    /// Sends fragments of the event `entry` of `run`.
+    void send_parts(MemberId to, const Run& run, EventSequence sequence, const BatchEntry& entry,
+                    std::uint16_t first, std::uint16_t count, std::size_t& left);
+    /// True if the events of `stream` must wait until an earlier epoch is whole.
+    [[nodiscard]] bool follows_epoch_in_repair(Instant now, wire::StreamId stream) const;
+
+    // events_feeds.cpp: which streams to get over a connection, and from whom
+    void want_feed(Instant now, Flow& flow);
+    [[nodiscard]] MemberId choose_feeder(Instant now, const Flow& flow, bool lacks_much);
+    void accept_run(Instant now, Flow& flow, const SharedRun& run);
+    [[nodiscard]] bool is_fed_by_us(MemberId member, const wire::StreamId& stream) const {
+        return feed_checks_.is_subscribed && feed_checks_.is_subscribed(member, stream);
+    }
 
     // events_pressure.cpp: reporting slow members to publishers
     void configure_window();
@@ -423,6 +465,7 @@ private:
     std::unique_ptr<Spreader> spreader_;
 
     std::function<bool(MemberId)> is_present_;
+    FeedChecks feed_checks_;
     Flows flows_;
     ExpiredStreams expired_;
     StreamMarks marks_;
@@ -450,7 +493,7 @@ private:
     std::uint32_t quiet_rounds_ = 0;  ///< Frontier intervals since a stream last advanced.
     wire::StreamId cursor_;           ///< Where the next page of the digest begins.
 
-    std::map<MemberId, std::vector<EventKey>> gathered_;  ///< To be sent at `gathered_at_`.
+    std::map<MemberId, std::vector<Spreader::Push>> gathered_;  ///< To be sent at `gathered_at_`.
     std::size_t gathered_count_ = 0;
     Instant gathered_at_ = kNever;
 

@@ -148,6 +148,12 @@ bool Events::is_recent(const Flow& flow) const {
     return now_ - flow.active_at < 10 * config_.frontier_interval;
 }
 
+Events::Frontier Events::frontier(const wire::StreamId& stream) const {
+    const Flow* const flow = find_value(flows_, stream);
+    return flow != nullptr ? frontier_of(*flow)
+                           : Frontier{stream, EventSequence{1}, EventSequence{0}};
+}
+
 Events::Frontier Events::frontier_of(const Flow& flow) {
     return {flow.stream.id(), EventSequence{flow.stream.lowest()},
             EventSequence{flow.stream.highest()}};

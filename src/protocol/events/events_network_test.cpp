@@ -230,8 +230,9 @@ TEST(EventsNetwork, a_megabyte_reaches_everybody_through_loss) {
     EXPECT_TRUE(network.run_until([&] { return all_have(network, 2); }, 30s));
     expect_each_once_in_order(network, 2);
     for (const auto& node : network.members()) {
-        EXPECT_EQ(*node->told.events[0]->payload, payload);
-        EXPECT_EQ(node->told.events[1]->topic, "small") << "order holds across sizes and topics";
+        EXPECT_TRUE(std::ranges::equal(node->told.events[0]->entries.front().payload, payload));
+        EXPECT_EQ(node->told.events[1]->entries.front().topic, "small")
+            << "order holds across sizes and topics";
     }
 }
 

@@ -11,7 +11,7 @@ namespace grapevine::protocol {
 
 Instant Events::publish_at(Instant now) {
     // An answer can open the window at any time.
-    constexpr Duration kWindowPause = std::chrono::milliseconds(2);
+    constexpr Duration kWindowPause = std::chrono::milliseconds(1);
     if (now < own_past_until_ && !has_own_past()) return now + kWindowPause;
     const Instant paced = pace_.ready_at(now);
     return window_.is_closed(now) ? std::max(paced, now + kWindowPause) : paced;

@@ -12,28 +12,25 @@
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {
-namespace {
 
-/// True if an earlier epoch of the same publisher lacks events, and has advanced after `since`.
-/// Until it is whole, the events of `stream` could only wait in `Causal`, whose limits of time and
-/// size a backlog exceeds. So they stay with the members that retain them.
-bool follows_epoch_in_repair(const auto& flows, wire::StreamId stream, Instant since) {
+// An earlier epoch of the same publisher lacks events, and has advanced within `causal_patience`.
+// Until it is whole, the events of `stream` could only wait in `Causal`, whose limits of time and
+// size a backlog exceeds. So they stay with the members that retain them.
+bool Events::follows_epoch_in_repair(Instant now, wire::StreamId stream) const {
     if (stream.channel != 0) return false;
-    return std::any_of(flows.lower_bound({stream.publisher, Epoch()}), flows.find(stream),
-                       [since](const auto& earlier) {
+    return std::any_of(flows_.lower_bound({stream.publisher, Epoch()}), flows_.find(stream),
+                       [since = now - config_.causal_patience](const auto& earlier) {
                            return earlier.second.stream.is_behind() &&
                                   earlier.second.repair.hole().since > since;
                        });
 }
-
-}  // namespace
 
 void Events::repair(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
     assert(flow.stream.is_behind());
     // The timer fires up to a quarter early: also expire the requests of the last attempt then.
     repair.expire(now - config_.repair_retry * 3 / 4, load_);
-    if (follows_epoch_in_repair(flows_, flow.stream.id(), now - config_.causal_patience)) {
+    if (follows_epoch_in_repair(now, flow.stream.id())) {
         // We ask for nothing, so this time shows neither that events are lost nor that we are slow.
         repair.refresh_hole(now);
         flow.backlog = {};
@@ -41,8 +38,15 @@ void Events::repair(Instant now, Flow& flow) {
         return;
     }
     watch_backlog(now, flow);
+    if (flow.feed.is_running()) {
+        // The feed ends if it stalls. Only then does the patience for this hole begin.
+        repair.refresh_hole(now);
+        schedule(flow, now + config_.repair_retry);
+        return;
+    }
     // A member that was on a bad link for long has many holes, and gives up all at once.
     while (give_up(now, flow)) {
+        flow.feed.retry_at = now;  // A source that denied the lost events may have the next ones.
         settle(now, flow);
         if (!flow.stream.is_behind()) return;
     }
@@ -62,6 +66,7 @@ void Events::repair(Instant now, Flow& flow) {
     }
     repair.has_progress = false;
     request(now, flow);
+    want_feed(now, flow);
     schedule(flow, now + jittered(random_, config_.repair_retry));
 }
 
@@ -139,8 +144,8 @@ MemberId Events::choose_source(Flow& flow) {
 
 void Events::request(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
-    if (repair.source == kNobody || GV_MUTANT(no_repair)) return;
-    if (follows_epoch_in_repair(flows_, flow.stream.id(), now - config_.causal_patience)) return;
+    if (repair.source == kNobody || flow.feed.is_running() || GV_MUTANT(no_repair)) return;
+    if (follows_epoch_in_repair(now, flow.stream.id())) return;
     // If we know the frontier of the source, we request nothing above it.
     const Repair::Claim* claim = repair.claim_of(repair.source);
     const bool is_bounded = claim != nullptr && claim->has(flow.stream.head());
@@ -210,6 +215,7 @@ void Events::request_more(Instant now, Flow& flow) {
 }
 
 void Events::take(MemberId from, const wire::EventRequest& request) {
+    if (is_fed_by_us(from, request.stream)) outbox_.push(FeedAbandoned{from, request.stream});
     std::size_t left = kRequestAnswerMax;
     bool lacks_some = false;
     for (const wire::EventRequest::Range& range : request.ranges) {
@@ -218,9 +224,7 @@ void Events::take(MemberId from, const wire::EventRequest& request) {
     }
     if (!lacks_some) return;
     // Report that we lack events, so that the member asks others or, in the end, gives up.
-    Frontier item{request.stream, EventSequence{1}, EventSequence{0}};
-    if (const Flow* flow = find(request.stream)) item = frontier_of(*flow);
-    outbox_.push(Send{from, wire::EventFrontier{false, {item}}});
+    outbox_.push(Send{from, wire::EventFrontier{false, {frontier(request.stream)}}});
 }
 
 /// False if an event of the range is not here.
@@ -229,35 +233,39 @@ bool Events::answer_range(MemberId to, wire::StreamId id, const wire::EventReque
     EventSequence next = range.first;
     bool is_whole = true;
     while (left > 0 && next <= range.last) {
-        const Event* event = retention_.at_or_after(id, next);
-        if (event == nullptr || event->sequence > range.last) return false;
-        is_whole &= event->sequence == next;
-        const std::uint16_t count = fragment_count_of(event->payload->size());
+        const Run* const run = retention_.at_or_after(id, next);
+        if (run == nullptr || run->sequence > range.last) return false;
+        is_whole &= run->sequence <= next;
+        next = std::max(next, run->sequence);
+        const bool is_shifted = GV_MUTANT(cut_run_late) && next < run->last();
+        ByteView rest = run->entries.view_from(run->index_of(next) + (is_shifted ? 1 : 0));
+        const BatchEntry entry = pop_entry(rest);
+        const std::uint16_t count = fragment_count_of(entry.payload.size());
         const std::uint16_t wanted = range.fragment_count == 0 ? count : range.fragment_count;
         const std::size_t before = left;
-        send_parts(to, *event, range.fragment_first, wanted, left);
+        send_parts(to, *run, next, entry, range.fragment_first, wanted, left);
         counters_.resent += before - left;
-        next = event->sequence.next();
+        next = next.next();
     }
     return is_whole;
 }
 
-void Events::send_parts(MemberId to, const Event& event, std::uint16_t first, std::uint16_t count,
+void Events::send_parts(MemberId to, const Run& run, EventSequence sequence,
+                        const BatchEntry& entry, std::uint16_t first, std::uint16_t count,
                         std::size_t& left) {
-    const std::size_t total = event.payload->size();
+    const std::size_t total = entry.payload.size();
+    const auto offset = static_cast<std::size_t>(entry.payload.data() - run.entries.view().data());
     const std::uint16_t fragments = fragment_count_of(total);
     const std::size_t end = std::min<std::size_t>(fragments, std::size_t{first} + count);
-    const bool has_age = own_.channel == 0 && !GV_MUTANT(send_no_age);
-    std::uint32_t age_ms = has_age ? age_ms_of(now_, event.existed_at) : 0;
-    if (GV_MUTANT(overstate_age)) age_ms *= 4;
+    const std::uint32_t age_ms = age_to_send(now_, run);
     for (std::size_t index = first; index < end && left > 0; ++index, --left) {
         const auto position = static_cast<std::uint16_t>(index);
-        outbox_.push(Send{
-            to, wire::EventFragment{event.stream, event.sequence, event.published_at, event.topic,
-                                    static_cast<std::uint32_t>(total), position, fragments,
-                                    wire::Slice{event.payload, index * kFragmentBytesMax,
-                                                fragment_bytes_of(total, position)},
-                                    event.has_dependencies, event.is_traced, event.hops, age_ms}});
+        outbox_.push(Send{to, wire::EventFragment{
+                                  run.stream, sequence, run.published_at, std::string(entry.topic),
+                                  static_cast<std::uint32_t>(total), position, fragments,
+                                  wire::Slice{run.entries.bytes, offset + index * kFragmentBytesMax,
+                                              fragment_bytes_of(total, position)},
+                                  run.has_dependencies, run.is_traced, run.hops, age_ms}});
     }
 }
 

@@ -12,38 +12,45 @@ namespace grapevine::protocol {
 void Events::spread(Instant now, Duration gather) {
     drain(*spreader_,
           Overloaded{
-              [&](const Spreader::Push& push) { this->push(now, gather, push.to, push.event); },
+              [&](const Spreader::Push& push) { this->push(now, gather, push); },
               [this](const Spreader::Announce& news) { announce(news.to, news.streams); },
               [this](Spreader::Tell& word) { tell(word.to, std::move(word.section)); },
           });
 }
 
-void Events::push(Instant now, Duration gather, MemberId to, const EventKey& key) {
+void Events::push(Instant now, Duration gather, const Spreader::Push& events) {
+    if (is_fed_by_us(events.to, events.event.stream)) return;
     if (gather > Duration::zero() && gathered_count_ < kGatheredMax) {
         if (gathered_.empty()) gathered_at_ = now + gather;
-        gathered_[to].push_back(key);
+        gathered_[events.to].push_back(events);
         ++gathered_count_;
         return;
     }
-    push_now(to, key);
+    push_now(events);
 }
 
 void Events::push_gathered() {
-    for (const auto& [to, keys] : gathered_) {
-        for (const EventKey& key : keys) push_now(to, key);
+    for (const auto& [to, pushes] : gathered_) {
+        for (const Spreader::Push& events : pushes) push_now(events);
     }
     gathered_.clear();
     gathered_count_ = 0;
     gathered_at_ = kNever;
 }
 
-void Events::push_now(MemberId to, const EventKey& key) {
-    const Event* event = retention_.find(key);
-    if (event == nullptr) return;
-    const std::uint16_t count = fragment_count_of(event->payload->size());
-    std::size_t left = count > kEagerFragmentsMax ? 1 : count;
-    counters_.pushed += left;
-    send_parts(to, *event, 0, count, left);
+void Events::push_now(const Spreader::Push& events) {
+    const Run* const run = retention_.find(events.event);
+    if (run == nullptr) return;
+    EventSequence sequence = events.event.sequence;
+    ByteView rest = run->entries.view_from(run->index_of(sequence));
+    for (std::uint32_t index = 0; index < events.count && !rest.empty(); ++index) {
+        const BatchEntry entry = pop_entry(rest);
+        const std::uint16_t count = fragment_count_of(entry.payload.size());
+        std::size_t left = count > kEagerFragmentsMax ? 1 : count;
+        counters_.pushed += left;
+        send_parts(events.to, *run, sequence, entry, 0, count, left);
+        sequence = sequence.next();
+    }
 }
 
 void Events::announce(MemberId to, const std::vector<wire::StreamId>& streams) {

@@ -35,7 +35,7 @@ TEST(EventsPublish, is_delivered_to_ourselves_and_pushed_to_everybody_in_a_small
     EXPECT_EQ(f.events->publish(at(100s), WallTime{3}, "a.b", Bytes(10)).value(), EventSequence{1});
     f.drain();
     ASSERT_EQ(f.delivered.size(), 1U);
-    EXPECT_EQ(f.delivered[0]->topic, "a.b");
+    EXPECT_EQ(f.delivered[0]->entries.front().topic, "a.b");
     EXPECT_EQ(f.delivered[0]->stream, (wire::StreamId{kSelf, Epoch{5}}));
     EXPECT_EQ(f.sent_of<EventFragment>().size(), 5U);
     EXPECT_EQ(f.events->counters().pushed, 5U);

@@ -41,7 +41,7 @@ struct Fixture {
     ProtocolConfig config;
     std::unique_ptr<Events> events;
     std::vector<Events::Send> sent;
-    std::vector<SharedEvent> delivered;
+    std::vector<SharedRun> delivered;
     std::vector<Events::Gap> gaps;
 
     explicit Fixture(std::uint64_t peer_count = 5, ProtocolConfig protocol = {})
@@ -61,7 +61,7 @@ struct Fixture {
         while (auto action = events->poll()) {
             if (auto* send = std::get_if<Events::Send>(&*action)) sent.push_back(*send);
             if (auto* deliver = std::get_if<Events::Deliver>(&*action)) {
-                delivered.push_back(deliver->event);
+                delivered.push_back(deliver->run);
             }
             if (auto* gap = std::get_if<Events::Gap>(&*action)) gaps.push_back(*gap);
         }

@@ -19,13 +19,13 @@ auto slot_from(auto& slots, EventSequence sequence) {
 
 }  // namespace
 
-void Retention::add(Instant now, SharedEvent event) {
-    const EventSequence sequence = event->sequence;
-    const std::size_t cost = cost_of(*event);
-    auto& [stream, held] = *streams_.try_emplace(event->stream).first;
-    const auto next = slot_from(held.slots, sequence);
-    if (next != held.slots.end() && next->sequence == sequence) return;
-    held.slots.insert(next, {sequence, std::move(event)});
+void Retention::add(Instant now, SharedRun run) {
+    const EventSequence sequence = run->last();
+    const std::size_t cost = cost_of(*run);
+    auto& [stream, held] = *streams_.try_emplace(run->stream).first;
+    const auto next = slot_from(held.slots, run->sequence);
+    if (next != held.slots.end() && next->run->sequence <= sequence) return;
+    held.slots.insert(next, {sequence, std::move(run)});
     held.offers.push_back({now, sequence, cost});
     held.offered_bytes += cost;
     offered_bytes_ += cost;
@@ -120,9 +120,9 @@ void Retention::drop(Instant now) {
 void Retention::remove(Held& held, EventSequence sequence) {
     const auto slot = slot_from(held.slots, sequence);
     assert(slot != held.slots.end() && slot->sequence == sequence);
-    bytes_ -= cost_of(*slot->event);
+    bytes_ -= cost_of(*slot->run);
     --count_;
-    pool_.give_back(std::move(slot->event));
+    pool_.give_back(std::move(slot->run));
     held.slots.erase(slot);
 }
 
@@ -130,7 +130,7 @@ template <typename IsKept>
 std::vector<EventKey> Retention::filter(IsKept is_kept) {
     std::vector<EventKey> dropped;
     const auto keeps = [&](Streams::value_type& stream, EventSequence sequence) {
-        if (is_kept(*slot_from(stream.second.slots, sequence)->event)) return true;
+        if (is_kept(*slot_from(stream.second.slots, sequence)->run)) return true;
         dropped.push_back({stream.first, sequence});
         remove(stream.second, sequence);
         return false;
@@ -158,11 +158,11 @@ std::vector<EventKey> Retention::filter(IsKept is_kept) {
 }
 
 void Retention::keep_only(wire::StreamId stream) {
-    filter([stream](const Event& event) { return event.stream == stream; });
+    filter([stream](const Run& event) { return event.stream == stream; });
 }
 
 std::vector<EventKey> Retention::drop_published_before(WallTime before) {
-    auto dropped = filter([before](const Event& event) { return event.published_at >= before; });
+    auto dropped = filter([before](const Run& event) { return event.published_at >= before; });
     std::ranges::sort(dropped);
     return dropped;
 }
@@ -180,11 +180,11 @@ Instant Retention::rounded_up(Instant time) const {
     return time + (step - time.time_since_epoch() % step) % step;
 }
 
-const Event* Retention::at_or_after(wire::StreamId stream, EventSequence sequence) const {
+const Run* Retention::at_or_after(wire::StreamId stream, EventSequence sequence) const {
     const Held* held = find_value(streams_, stream);
     if (held == nullptr) return nullptr;
     const auto slot = slot_from(held->slots, sequence);
-    return slot == held->slots.end() ? nullptr : slot->event.get();
+    return slot == held->slots.end() ? nullptr : slot->run.get();
 }
 
 void Retention::check_invariants() const {

@@ -10,13 +10,13 @@
 #include "base/containers/sliding_queue.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "protocol/events/event.hpp"
 #include "protocol/events/event_pool.hpp"
+#include "protocol/events/run.hpp"
 #include "wire/messages.hpp"
 
 namespace grapevine::protocol {
 
-/// The events of all streams that we can still send to others.
+/// The events of all streams that we can still send to others. It keeps and drops whole runs.
 ///
 /// Limited by bytes and by age since the event arrived here (not since it was published: clocks of
 /// hosts differ). Above the limit of bytes, the streams that hold most lose their oldest events, so
@@ -52,29 +52,30 @@ public:
         reserved_bytes_ = bytes;
     }
 
-    /// Does nothing if the event is held already.
-    void add(Instant now, SharedEvent event);
+    /// Does nothing if one of its events is held already.
+    void add(Instant now, SharedRun run);
 
-    /// Withdraws an offered event that is close to a limit, and drops events above the
-    /// limits. Call it until it returns nothing, after every `add` and at the deadline.
+    /// Withdraws an offered run that is close to a limit, and drops runs above the limits. Returns
+    /// the last event of that run. Call it until it returns nothing, after every `add` and at the
+    /// deadline.
     std::optional<EventKey> withdraw(Instant now);
     /// Up to a quarter of the notice late, so that many events share one.
     [[nodiscard]] Instant deadline() const;
     /// Drops all events of other streams at once.
     void keep_only(wire::StreamId stream);
-    /// Drops events published before `before`, at once. Returns their keys by stream and sequence.
+    /// Drops events published before `before`, at once. Returns the last key of each run, in order.
     std::vector<EventKey> drop_published_before(WallTime before);
 
-    /// The first event of `stream` at or after `sequence`; null if there is none. Valid until the
-    /// next change.
-    [[nodiscard]] const Event* at_or_after(wire::StreamId stream, EventSequence sequence) const;
-    /// Null if it is not held.
-    [[nodiscard]] const Event* find(const EventKey& event) const {
-        const Event* found = at_or_after(event.stream, event.sequence);
-        return found != nullptr && found->sequence == event.sequence ? found : nullptr;
+    /// The first run of `stream` that ends at or after `sequence`; null if there is none. Valid
+    /// until the next change.
+    [[nodiscard]] const Run* at_or_after(wire::StreamId stream, EventSequence sequence) const;
+    /// The run with this event; null if it is not held.
+    [[nodiscard]] const Run* find(const EventKey& event) const {
+        const Run* found = at_or_after(event.stream, event.sequence);
+        return found != nullptr && found->sequence <= event.sequence ? found : nullptr;
     }
 
-    /// Payloads, topics, and kEventOverheadBytes for each.
+    /// Payloads, topics, and kEventOverheadBytes for each run.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] std::size_t count() const { return count_; }
 
@@ -92,8 +93,8 @@ public:
 
 private:
     struct Slot {
-        EventSequence sequence;
-        SharedEvent event;
+        EventSequence sequence;  ///< The last one of the run, here and below.
+        SharedRun run;
     };
     struct Offer {
         Instant stored_at;

@@ -16,9 +16,9 @@ Instant at(Duration since_start) {
     return Instant{} + since_start;
 }
 
-SharedEvent event(wire::StreamId stream, std::uint64_t sequence, std::size_t size = 10) {
-    return std::make_shared<Event>(
-        Event{stream, EventSequence{sequence}, WallTime{}, "t", std::make_shared<Bytes>(size)});
+SharedRun event(wire::StreamId stream, std::uint64_t sequence, std::size_t size = 10) {
+    return std::make_shared<Run>(
+        Run{stream, EventSequence{sequence}, WallTime{}, SharedBatch::of({"t", Bytes(size)})});
 }
 
 std::vector<std::uint64_t> withdrawn(Retention& retention, Instant now) {

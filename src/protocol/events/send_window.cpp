@@ -8,8 +8,8 @@
 namespace grapevine::protocol {
 namespace {
 
-/// With half of kWindowBytesMax for each answer, this allows 200 MB a second.
-constexpr Duration kAskPauseMin = std::chrono::milliseconds(5);
+/// With half of kWindowBytesMax for each answer, this allows 500 MB a second.
+constexpr Duration kAskPauseMin = std::chrono::milliseconds(2);
 /// Publishers are not even, and a waiting one is woken only every few milliseconds.
 constexpr Duration kSmallBurst = std::chrono::milliseconds(10);
 

@@ -10,6 +10,19 @@
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {
+namespace {
+
+/// The event of this fragment as a batch, with a payload of zeros.
+Bytes blank_entry(const wire::EventFragment& fragment) {
+    const std::size_t size = BatchEntry::kHeadBytes + fragment.topic.size() + fragment.total_bytes;
+    Bytes bytes;
+    bytes.reserve(size);
+    append_batch_head(bytes, fragment.topic, fragment.total_bytes);
+    bytes.resize(size);
+    return bytes;
+}
+
+}  // namespace
 
 std::uint8_t hops_after(std::uint8_t hops) {
     constexpr std::uint8_t kHopsMax = 255;
@@ -26,11 +39,11 @@ Stream::Stream(wire::StreamId id, std::uint64_t first, Start start)
     assert(first > 0);
 }
 
-EventSequence Stream::append() {
+EventSequence Stream::append(std::uint32_t count) {
     assert(!is_behind() && next_ == head());
-    known_ = next_;
+    known_ = next_ + count - 1;
     is_untold_ = false;
-    return EventSequence{next_++};
+    return EventSequence{std::exchange(next_, known_ + 1)};
 }
 
 bool Stream::learn(std::uint64_t sequence) {
@@ -47,8 +60,9 @@ Stream::Verdict Stream::accept(const wire::EventFragment& fragment, MemberId pus
     if (fragment.count > 1) return accept_part(fragment, pushed_by, load, pool, completed);
     if (assemblies_.contains(sequence)) return Verdict::conflict;
     if (!has_room(fragment, load)) return Verdict::full;
-    completed = {keep(fragment, pool.make(fragment.payload.view()), fragment.hops, load),
-                 pushed_by};
+    completed = {
+        keep(fragment, pool.make({fragment.topic, fragment.payload.view()}), fragment.hops, load),
+        pushed_by};
     return Verdict::complete;
 }
 
@@ -70,7 +84,7 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
         ++load.assemblies;
         Assembly assembly{fragment.published_at,
                           fragment.topic,
-                          Bytes(fragment.total_bytes),
+                          blank_entry(fragment),
                           std::vector<bool>(fragment.count),
                           0,
                           kNobody,
@@ -80,8 +94,9 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
         found = assemblies_.emplace(sequence, std::move(assembly)).first;
     }
     Assembly& assembly = found->second;
-    if (assembly.bytes.size() != fragment.total_bytes || assembly.topic != fragment.topic ||
-        assembly.published_at != fragment.published_at ||
+    const std::size_t head_bytes = BatchEntry::kHeadBytes + assembly.topic.size();
+    if (assembly.bytes.size() != head_bytes + fragment.total_bytes ||
+        assembly.topic != fragment.topic || assembly.published_at != fragment.published_at ||
         assembly.has_dependencies != fragment.has_dependencies ||
         assembly.is_traced != fragment.is_traced) {
         return Verdict::conflict;
@@ -95,46 +110,60 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
     ++assembly.has_count;
     // The std::ranges::copy of g++ 12 would copy byte by byte here.
     std::copy_n(fragment.payload.view().data(), fragment.payload.size,
-                assembly.bytes.data() + fragment.index * kFragmentBytesMax);
+                assembly.bytes.data() + head_bytes + fragment.index * kFragmentBytesMax);
     if (assembly.has_count < assembly.has.size()) return Verdict::partial;
 
     completed.pushed_by = assembly.pushed_by;
-    completed.event = keep(fragment, pool.make(std::move(assembly.bytes)), assembly.hops, load);
+    completed.run = keep(fragment, pool.make(std::move(assembly.bytes), 1), assembly.hops, load);
     assemblies_.erase(found);
     --load.assemblies;
     return Verdict::complete;
 }
 
-std::shared_ptr<Event> Stream::keep(const wire::EventFragment& fragment,
-                                    std::shared_ptr<Event> event, std::uint8_t sender_hops,
-                                    Load& load) {
+std::shared_ptr<Run> Stream::keep(const wire::EventFragment& fragment, std::shared_ptr<Run> run,
+                                  std::uint8_t sender_hops, Load& load) {
     if (GV_MUTANT(mix_up_payloads) && fragment.sequence.value() % 4 == 0) {
-        const auto mixed_up = std::make_shared<Bytes>(*event->payload);
-        mixed_up->push_back(0);
-        event->payload = mixed_up;
+        const ByteView payload = run->entries.front().payload;
+        Bytes mixed_up(payload.begin(), payload.end());
+        mixed_up.push_back(0);
+        run->entries = SharedBatch::of({fragment.topic, mixed_up});
     }
-    event->stream = id_;
-    event->sequence = fragment.sequence;
-    event->published_at = fragment.published_at;
-    event->topic = fragment.topic;
-    event->has_dependencies = fragment.has_dependencies;
-    event->is_traced = fragment.is_traced;
-    event->hops = hops_after(sender_hops);
-    read_dependencies(*event);
-    load.waiting_bytes += cost_of(*event);
+    run->stream = id_;
+    run->sequence = fragment.sequence;
+    run->published_at = fragment.published_at;
+    run->has_dependencies = fragment.has_dependencies;
+    run->is_traced = fragment.is_traced;
+    run->hops = hops_after(sender_hops);
+    read_dependencies(*run);
+    add_waiting(run, load);
+    return run;
+}
+
+void Stream::accept(SharedRun run, Load& load) {
+    assert(run->sequence.value() == head() && run->last().value() <= hole_end());
+    drop_assemblies(run->last().value(), load);
+    add_waiting(std::move(run), load);
+}
+
+void Stream::add_waiting(SharedRun run, Load& load) {
+    const std::uint64_t sequence = run->sequence.value();
+    load.waiting_bytes += cost_of(*run);
     if (spare_.empty()) {
-        waiting_.emplace(fragment.sequence.value(), event);
-    } else {
-        spare_.key() = fragment.sequence.value();
-        spare_.mapped() = event;
-        waiting_.insert(std::move(spare_));
+        waiting_.emplace(sequence, std::move(run));
+        return;
     }
-    return event;
+    spare_.key() = sequence;
+    spare_.mapped() = std::move(run);
+    waiting_.insert(std::move(spare_));
 }
 
 void Stream::give_up(std::uint64_t last, Load& load) {
     assert(is_behind() && last >= head() && last <= hole_end());
     lost_to_ = last;
+    drop_assemblies(last, load);
+}
+
+void Stream::drop_assemblies(std::uint64_t last, Load& load) {
     const auto end = assemblies_.upper_bound(last);
     load.assemblies -= static_cast<std::size_t>(std::distance(assemblies_.begin(), end));
     assemblies_.erase(assemblies_.begin(), end);
@@ -151,12 +180,12 @@ std::optional<Stream::Ready> Stream::take(Load& load) {
         if (!is_untold_) return lost;
     }
     if (!has_head) return std::nullopt;
-    SharedEvent event = std::move(first->second);
-    load.waiting_bytes -= cost_of(*event);
+    SharedRun run = std::move(first->second);
+    load.waiting_bytes -= cost_of(*run);
     spare_ = waiting_.extract(first);
-    ++next_;
+    next_ += run->entries.count;
     is_untold_ = false;
-    return event;
+    return run;
 }
 
 void Stream::withdrawn(std::uint64_t sequence) {

@@ -11,8 +11,8 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "protocol/events/event.hpp"
 #include "protocol/events/event_pool.hpp"
+#include "protocol/events/run.hpp"
 #include "protocol/limits.hpp"
 #include "wire/messages.hpp"
 #include "wire/rules.hpp"
@@ -39,6 +39,14 @@ inline std::uint16_t fragment_count_of(std::size_t total_bytes) {
 }
 inline std::size_t fragment_bytes_of(std::size_t total_bytes, std::uint16_t index) {
     return wire::fragment_bytes(static_cast<std::uint32_t>(total_bytes), index);
+}
+/// Only the first fragment of a large event is pushed.
+inline bool is_large(std::size_t total_bytes) {
+    static_assert(kRunPayloadBytesMax == kEagerFragmentsMax * kFragmentBytesMax);
+    return total_bytes > kRunPayloadBytesMax;
+}
+inline bool is_large(const Run& run) {
+    return is_large(run.entries.front().payload.size());
 }
 /// Our distance from the publisher, if the member that sent us the event has a distance of `hops`.
 std::uint8_t hops_after(std::uint8_t hops);
@@ -69,29 +77,31 @@ public:
         std::uint64_t first = 0;
         std::uint64_t last = 0;
     };
-    using Ready = std::variant<SharedEvent, Lost>;
+    using Ready = std::variant<SharedRun, Lost>;
 
     /// Begins with the event `first` as the next one.
     Stream(wire::StreamId id, std::uint64_t first, Start start);
 
     /// An event of which all fragments have arrived.
     struct Completed {
-        std::shared_ptr<Event> event;
+        std::shared_ptr<Run> run;
         /// The member that sent a part without a request; kNobody if all parts were requested.
         MemberId pushed_by;
     };
     /// Takes a fragment that is consistent in itself. `pushed_by` is the member that sent it
-    /// without a request, kNobody if it was requested. On `complete`, `completed` is the event.
+    /// without a request, kNobody if it was requested. On `complete`, `completed` has the event.
     Verdict accept(const wire::EventFragment& fragment, MemberId pushed_by, Load& load,
                    EventPool& pool, Completed& completed);
-    /// Adds the next event of our own, which counts as delivered.
-    EventSequence append();
+    /// Takes a run that begins at the head and ends within the hole there.
+    void accept(SharedRun run, Load& load);
+    /// Adds the next events of our own, which count as delivered. Returns the first sequence.
+    EventSequence append(std::uint32_t count = 1);
 
     /// Notes that `sequence` exists. If it is kSequenceAheadMax ahead: false, and no change.
     bool learn(std::uint64_t sequence);
     /// Ends the hole at the head up to `last`, which is at most `hole_end()`.
     void give_up(std::uint64_t last, Load& load);
-    /// The next event or gap to report, in order; nothing while a hole comes first.
+    /// The next run or gap to report, in order; nothing while a hole comes first.
     std::optional<Ready> take(Load& load);
     /// Its start is settled: each event that is given up from now on is in a gap.
     void report_losses() { is_untold_ = false; }
@@ -132,7 +142,7 @@ private:
     struct Assembly {
         WallTime published_at;
         std::string topic;
-        Bytes bytes;
+        Bytes bytes;  ///< A batch of this one event, so the payload is at its end.
         std::vector<bool> has;
         std::size_t has_count = 0;
         MemberId pushed_by;
@@ -144,8 +154,10 @@ private:
     Verdict accept_part(const wire::EventFragment& fragment, MemberId pushed_by, Load& load,
                         EventPool& pool, Completed& completed);
     [[nodiscard]] bool has_room(const wire::EventFragment& fragment, const Load& load) const;
-    std::shared_ptr<Event> keep(const wire::EventFragment& fragment, std::shared_ptr<Event> event,
-                                std::uint8_t sender_hops, Load& load);
+    std::shared_ptr<Run> keep(const wire::EventFragment& fragment, std::shared_ptr<Run> run,
+                              std::uint8_t sender_hops, Load& load);
+    void add_waiting(SharedRun run, Load& load);
+    void drop_assemblies(std::uint64_t last, Load& load);
 
     wire::StreamId id_;
     std::uint64_t next_;
@@ -153,7 +165,7 @@ private:
     std::uint64_t known_;
     std::uint64_t run_first_;  ///< All of [run_first_, next_) is retained, and offered.
     bool is_untold_;
-    using Waiting = std::map<std::uint64_t, SharedEvent>;
+    using Waiting = std::map<std::uint64_t, SharedRun>;
     Waiting waiting_;
     Waiting::node_type spare_;  ///< Every event passes through `waiting_`, most of them alone.
     std::map<std::uint64_t, Assembly> assemblies_;

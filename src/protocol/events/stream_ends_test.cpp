@@ -122,7 +122,7 @@ TEST(StreamEnds, a_backlog_of_several_epochs_keeps_its_order_although_it_cannot_
         }
     }
     EXPECT_EQ(f.delivered.size(), kSlowCount + kCausalWaitingMax + 1);
-    EXPECT_TRUE(std::ranges::is_sorted(f.delivered, {}, &Event::stream));
+    EXPECT_TRUE(std::ranges::is_sorted(f.delivered, {}, &protocol::Run::stream));
     EXPECT_EQ(f.events->causal().counters().displaced, 0U);
     EXPECT_EQ(f.events->counters().pressure_told, 0U);
 }

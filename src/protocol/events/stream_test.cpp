@@ -43,7 +43,7 @@ struct Fixture {
         std::string told;
         while (auto ready = stream.take(load)) {
             if (!told.empty()) told += ' ';
-            if (const auto* event = std::get_if<SharedEvent>(&*ready)) {
+            if (const auto* event = std::get_if<SharedRun>(&*ready)) {
                 told += std::to_string((*event)->sequence.value());
             } else {
                 const auto& lost = std::get<Stream::Lost>(*ready);
@@ -141,11 +141,12 @@ TEST(Stream, assembles_fragments_in_any_order) {
     EXPECT_EQ(f.stream.accept(fragment(1, total, 1), kNobody, f.load, f.pool, whole),
               Verdict::complete);
     EXPECT_EQ(whole.pushed_by, kNobody);
-    const SharedEvent event = whole.event;
-    ASSERT_EQ(event->payload->size(), total);
-    EXPECT_EQ((*event->payload)[0], 0);
-    EXPECT_EQ((*event->payload)[kFragmentBytesMax], 1);
-    EXPECT_EQ(event->payload->back(), 2);
+    const SharedRun event = whole.run;
+    const ByteView payload = event->entries.front().payload;
+    ASSERT_EQ(payload.size(), total);
+    EXPECT_EQ(payload[0], 0);
+    EXPECT_EQ(payload[kFragmentBytesMax], 1);
+    EXPECT_EQ(payload.back(), 2);
     EXPECT_EQ(f.load.assemblies, 0U);
     EXPECT_EQ(f.take(), "1");
 }
@@ -162,7 +163,7 @@ TEST(Stream, an_event_of_which_one_part_came_unasked_was_pushed) {
     EXPECT_EQ(f.stream.accept(first, MemberId{9}, f.load, f.pool, whole), Verdict::partial);
     EXPECT_EQ(f.stream.accept(second, kNobody, f.load, f.pool, whole), Verdict::complete);
     EXPECT_EQ(whole.pushed_by, MemberId{9});
-    EXPECT_EQ(whole.event->hops, 5) << "on the way of the one who pushed it";
+    EXPECT_EQ(whole.run->hops, 5) << "on the way of the one who pushed it";
     EXPECT_EQ(hops_after(254), 255);
     EXPECT_EQ(hops_after(255), 255) << "it stays there";
 }

@@ -23,14 +23,17 @@ using boost::system::error_code;
 namespace {
 
 constexpr std::size_t kConnectionReadBytes = 16 * 1024;
+// A full batch of events is read with one call.
+constexpr std::size_t kBodyReadBytesMax = std::size_t{128} * 1024;
 // While nothing is expected soon. Most requests without a body fit.
 constexpr std::size_t kWaitingReadBytes = 512;
 // A client above the limits that sends nothing keeps others from the reserved connections.
 constexpr Duration kReservedPatience = std::chrono::seconds(1);
 // A slow reader must take this much within the write timeout.
 constexpr std::size_t kWriteBytes = 64 * 1024;
-// A larger piece of a stream goes through the loop. So a writer with much to send fills its share
-// of pending bytes, and then lets others have their turn.
+// Only one larger piece of a stream is written directly in a turn, and further ones go through the
+// loop. So a writer with much to send fills its share of pending bytes, and lets others have
+// theirs.
 constexpr std::size_t kDirectBytesMax = 8 * 1024;
 constexpr Duration kLingerTimeout = std::chrono::seconds(2);
 
@@ -228,7 +231,12 @@ void HttpConnection::read() {
     if (is_reading_) return;
     is_reading_ = true;
     const bool is_waiting = phase_ == Phase::idle || phase_ == Phase::streaming;
-    transport_->read_some(input_.prepare(is_waiting ? kWaitingReadBytes : kConnectionReadBytes),
+    std::size_t room = is_waiting ? kWaitingReadBytes : kConnectionReadBytes;
+    if (phase_ == Phase::body) {
+        const std::uint64_t left = parser_->content_length_remaining().value_or(0);
+        room = static_cast<std::size_t>(std::clamp<std::uint64_t>(left, room, kBodyReadBytesMax));
+    }
+    transport_->read_some(input_.prepare(room),
                           [self = shared_from_this()](error_code failure, std::size_t count) {
                               self->is_reading_ = false;
                               self->on_read(failure, count);
@@ -475,7 +483,13 @@ void HttpConnection::send_piece(std::string_view text) {
     const std::array<std::string_view, 3> chunk{{{size_line.data(), size_end}, text, "\r\n"}};
     const auto parts =
         is_http_1_0_ ? std::span(chunk).subspan(1, 1) : std::span(chunk).subspan(0, 3);
-    const bool is_direct = text.size() <= kDirectBytesMax && !is_writing_ && pending_bytes() == 0;
+    const bool is_large = text.size() > kDirectBytesMax;
+    const bool is_direct =
+        !(is_large && has_written_large_) && !is_writing_ && pending_bytes() == 0;
+    if (is_large && is_direct) {
+        has_written_large_ = true;
+        server_->loop.post([self = shared_from_this()] { self->has_written_large_ = false; });
+    }
     std::size_t sent = is_direct ? transport_->write_now(parts) : 0;
     for (const std::string_view part : parts) {
         waiting_ += part.substr(std::min(sent, part.size()));

@@ -125,6 +125,7 @@ private:
     std::string in_flight_;
     std::size_t in_flight_sent_ = 0;
     bool is_writing_ = false;
+    bool has_written_large_ = false;  ///< A large piece was written directly in this turn.
     std::string waiting_;
     /// Follows `waiting_`. Kept to the end of the connection if a write of it may be under way.
     std::shared_ptr<const std::string> shared_body_;

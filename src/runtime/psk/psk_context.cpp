@@ -1,11 +1,11 @@
 #include "runtime/psk/psk_context.hpp"
 
-#include <array>
 #include <boost/asio/ssl/context.hpp>
 #include <cassert>
 #include <fmt/core.h>
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
+#include <sys/auxv.h>
 
 #include "base/limits.hpp"
 #include "base/text.hpp"
@@ -16,10 +16,26 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// A shared key belongs to the hash of its cipher, which is the same for these two. The first one
-/// also seals datagrams, for the same reason: small hosts have no AES instructions.
-constexpr const char* kCiphers = "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
-constexpr std::array<unsigned char, 2> kSessionCipher = {0x13, 0x03};
+bool has_aes_instructions() {
+#if defined(__x86_64__) || defined(__i386__)
+    return __builtin_cpu_supports("aes");
+#elif defined(__aarch64__)
+    return (::getauxval(AT_HWCAP) & HWCAP_AES) != 0;
+#else
+    return false;
+#endif
+}
+
+constexpr const char* kServerCiphers =
+    "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384";
+
+/// A shared key belongs to the hash of its cipher, so the ciphers of one offer have the same hash.
+const char* offer_of(PskCiphers ciphers) {
+    if (ciphers == PskCiphers::aes_256) return "TLS_AES_256_GCM_SHA384";
+    return ciphers == PskCiphers::fastest && has_aes_instructions()
+               ? "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256"
+               : "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
+}
 
 /// The identity of a key for OpenSSL: its id as two hexadecimal digits, the name of the overlay,
 /// and perhaps a blank and its holder.
@@ -65,9 +81,8 @@ PskContext& keys_of(SSL* connection) {
 }
 
 /// A key in the form that OpenSSL needs; null without memory. The caller owns it.
-SSL_SESSION* make_session(SSL* connection, const PskSecret& secret) {
+SSL_SESSION* make_session(const SSL_CIPHER* cipher, const PskSecret& secret) {
     SSL_SESSION* session = SSL_SESSION_new();
-    const SSL_CIPHER* cipher = SSL_CIPHER_find(connection, kSessionCipher.data());
     if (session != nullptr && cipher != nullptr &&
         SSL_SESSION_set1_master_key(session, secret.data(), secret.size()) == 1 &&
         SSL_SESSION_set_cipher(session, cipher) == 1 &&
@@ -90,7 +105,7 @@ int find_key(SSL* connection, const unsigned char* identity, std::size_t length,
     // No session and no error: the handshake continues without a key, and fails because there is no
     // certificate either.
     if (!secret) return 1;
-    *session = make_session(connection, *secret);
+    *session = make_session(SSL_get_pending_cipher(connection), *secret);
     OPENSSL_cleanse(secret->data(), secret->size());
     const std::unique_ptr<PskKey> former(named_key(connection));
     SSL_set_ex_data(connection, connection_slot(), new PskKey(std::move(key)));
@@ -100,7 +115,7 @@ int find_key(SSL* connection, const unsigned char* identity, std::size_t length,
 int offer_key(SSL* connection, const EVP_MD* /*hash*/, const unsigned char** identity,
               std::size_t* length, SSL_SESSION** session) {
     const PskContext& keys = keys_of(connection);
-    *session = make_session(connection, keys.own.secret);
+    *session = make_session(sk_SSL_CIPHER_value(SSL_get_ciphers(connection), 0), keys.own.secret);
     if (*session == nullptr) return 0;
     *identity = reinterpret_cast<const unsigned char*>(keys.own_identity.data());
     *length = keys.own_identity.size();
@@ -108,13 +123,13 @@ int offer_key(SSL* connection, const EVP_MD* /*hash*/, const unsigned char** ide
 }
 
 Outcome<std::shared_ptr<PskContext>> make_context(asio::ssl::context::method method,
-                                                  const std::string& overlay) {
+                                                  const std::string& overlay, const char* ciphers) {
     assert(overlay.size() <= kOverlayNameBytesMax);
     auto made = std::make_shared<PskContext>(method);
     made->overlay = overlay;
     SSL_CTX* native = made->context.native_handle();
     const bool is_set = SSL_CTX_set_min_proto_version(native, TLS1_3_VERSION) == 1 &&
-                        SSL_CTX_set_ciphersuites(native, kCiphers) == 1 &&
+                        SSL_CTX_set_ciphersuites(native, ciphers) == 1 &&
                         SSL_CTX_set_num_tickets(native, 0) == 1 &&
                         SSL_CTX_set_ex_data(native, context_slot(), made.get()) == 1;
     if (!is_set) {
@@ -134,20 +149,29 @@ TlsContext shared(std::shared_ptr<PskContext> made) {
 }  // namespace
 
 Outcome<TlsContext> make_psk_server_tls(const std::string& overlay, FindPsk find) {
-    auto made = GV_TRY(make_context(asio::ssl::context::tls_server, overlay));
+    auto made = GV_TRY(make_context(asio::ssl::context::tls_server, overlay, kServerCiphers));
+    // Otherwise the order of the client decides.
+    if (!has_aes_instructions())
+        SSL_CTX_set_options(made->context.native_handle(), SSL_OP_CIPHER_SERVER_PREFERENCE);
     made->find = std::move(find);
     SSL_CTX_set_psk_find_session_callback(made->context.native_handle(), find_key);
     return shared(std::move(made));
 }
 
 Outcome<TlsContext> make_psk_client_tls(const std::string& overlay, const PskKey& key) {
-    auto made = GV_TRY(make_context(asio::ssl::context::tls_client, overlay));
+    auto made =
+        GV_TRY(make_context(asio::ssl::context::tls_client, overlay, offer_of(key.ciphers)));
     made->own = key;
     made->own_identity = identity_of(key, overlay);
     // A server that answers with a certificate instead of the key is never trusted.
     made->context.set_verify_mode(asio::ssl::verify_peer);
     SSL_CTX_set_psk_use_session_callback(made->context.native_handle(), offer_key);
     return shared(std::move(made));
+}
+
+std::string psk_holder_of(Transport& transport) {
+    const PskKey* const key = named_key(transport.native_tls());
+    return key != nullptr ? key->holder : std::string();
 }
 
 std::optional<KeyId> psk_key_of(Transport& transport) {

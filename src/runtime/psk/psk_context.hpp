@@ -17,5 +17,7 @@ Outcome<TlsContext> make_psk_client_tls(const std::string& overlay, const PskKey
 /// The key that authenticated a connection, after its handshake; empty if there is none. Then the
 /// connection must be closed.
 std::optional<KeyId> psk_key_of(Transport& transport);
+/// The holder that the client of such a server has named.
+std::string psk_holder_of(Transport& transport);
 
 }  // namespace grapevine::runtime

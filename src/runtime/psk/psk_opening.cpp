@@ -4,10 +4,12 @@
 #include <boost/asio/ssl/error.hpp>
 #include <cassert>
 #include <fmt/core.h>
+#include <list>
 #include <map>
 
 #include "runtime/limits.hpp"
 #include "runtime/net/tcp.hpp"
+#include "runtime/psk/bulk_tls.hpp"
 #include "runtime/psk/psk_context.hpp"
 #include "runtime/psk/psk_state.hpp"
 #include "runtime/system_refusal.hpp"
@@ -54,25 +56,35 @@ struct PskListener::State : std::enable_shared_from_this<State> {
         std::uint64_t network = 0;
     };
 
-    State(Loop& its_loop, PskLimits its_limits, Opened opened)
-        : loop(its_loop), limits(std::move(its_limits)), on_opened(std::move(opened)) {}
+    /// The streams whose holder ends with `suffix`.
+    struct Purpose {
+        std::string suffix;
+        std::size_t places = 0;
+        PskLimits limits;
+        Opened on_opened;
+        std::shared_ptr<std::size_t> open_count = std::make_shared<std::size_t>(0);
+
+        [[nodiscard]] bool is_full() const { return *open_count >= places; }
+    };
+
+    explicit State(Loop& its_loop) : loop(its_loop) {}
 
     void admit(tcp::socket socket, const Endpoint& peer) {
-        if (*streams >= kPskStreamsMax) {
+        if (std::ranges::all_of(purposes, &Purpose::is_full)) {
             ++counters.refused;
             return;
         }
         if (handshakes.size() >= kPskHandshakesMax) make_room();
         const std::uint64_t number = next_number++;
-        const auto handshake =
-            std::make_shared<PskHandshake>(loop, make_tls_server_transport(std::move(socket), tls),
-                                           [this, number, peer](PskHandshake::Result result) {
-                                               const auto self = shared_from_this();
-                                               handshakes.erase(number);
-                                               open(std::move(result), peer);
-                                           });
+        const auto handshake = std::make_shared<PskHandshake>(
+            loop, make_bulk_tls(std::move(socket), tls, TlsRole::server),
+            [this, number, peer](PskHandshake::Result result) {
+                const auto self = shared_from_this();
+                handshakes.erase(number);
+                open(std::move(result), peer);
+            });
         handshakes.emplace(number, Waiting{handshake, network_of(peer)});
-        handshake->start(loop.now() + limits.handshake_timeout);
+        handshake->start(loop.now() + purposes.back().limits.handshake_timeout);
     }
 
     /// A client without a key can connect and stay silent, so the oldest handshake ends. It is one
@@ -92,19 +104,24 @@ struct PskListener::State : std::enable_shared_from_this<State> {
 
     void open(PskHandshake::Result result, const Endpoint& peer) {
         if (!listener->is_open()) return;
-        if (result.is_late) {
-            ++counters.timed_out;
-        } else if (!result.key) {
-            ++counters.unproven;
-        } else if (*streams >= kPskStreamsMax) {
-            ++counters.refused;
-        } else {
-            ++counters.opened;
-            ++*streams;
-            std::shared_ptr<void> place(nullptr, [count = streams](void*) { --*count; });
-            on_opened(PskStream(std::make_shared<PskStream::State>(
-                loop, std::move(result.transport), peer, *result.key, limits, std::move(place))));
+        if (!result.key) {
+            ++(result.is_late ? counters.timed_out : counters.unproven);
+            return;
         }
+        std::string holder = psk_holder_of(*result.transport);
+        Purpose& purpose = *std::ranges::find_if(
+            purposes, [&holder](const Purpose& each) { return holder.ends_with(each.suffix); });
+        if (purpose.is_full()) {
+            ++counters.refused;
+            return;
+        }
+        ++counters.opened;
+        ++*purpose.open_count;
+        std::shared_ptr<void> place(nullptr, [count = purpose.open_count](void*) { --*count; });
+        auto stream = std::make_shared<PskStream::State>(
+            loop, std::move(result.transport), peer, *result.key, purpose.limits, std::move(place));
+        stream->holder = std::move(holder);
+        purpose.on_opened(PskStream(std::move(stream)));
     }
 
     void close() {
@@ -112,28 +129,34 @@ struct PskListener::State : std::enable_shared_from_this<State> {
         for (const auto& [number, waiting] : handshakes) waiting.handshake->cancel();
         handshakes.clear();
         // Destroyed later, because this callback may be what closes the listener.
-        loop.post([self = shared_from_this()] { self->on_opened = nullptr; });
+        loop.post([self = shared_from_this()] { self->purposes.clear(); });
     }
 
     Loop& loop;
-    PskLimits limits;
-    Opened on_opened;
+    std::list<Purpose> purposes;  ///< The last one has no suffix, so it takes all other streams.
     std::shared_ptr<TcpListener> listener;
     TlsContext tls;
     std::map<std::uint64_t, Waiting> handshakes;  ///< The oldest first.
     std::uint64_t next_number = 0;
-    std::shared_ptr<std::size_t> streams = std::make_shared<std::size_t>(0);  ///< Open ones.
     PskListenerCounters counters;
 };
 
 Outcome<PskListener> PskListener::listen(Loop& loop, PskListenerOptions options, Opened on_opened) {
-    auto state = std::make_shared<State>(loop, std::move(options.limits), std::move(on_opened));
+    auto state = std::make_shared<State>(loop);
+    state->purposes.push_back(
+        {"", kPskStreamsMax, std::move(options.limits), std::move(on_opened)});
     state->tls = GV_TRY(make_psk_server_tls(options.overlay, std::move(options.find_key)));
     state->listener = GV_TRY(TcpListener::listen(
         loop, options.bind, [state = state.get()](tcp::socket socket, const Endpoint& peer) {
             state->admit(std::move(socket), peer);
         }));
     return PskListener(own(std::move(state)));
+}
+
+void PskListener::divert(std::string suffix, std::size_t places, PskLimits limits,
+                         Opened on_opened) {
+    state_->purposes.push_front(
+        {std::move(suffix), places, std::move(limits), std::move(on_opened)});
 }
 
 const Endpoint& PskListener::bound() const {
@@ -177,7 +200,7 @@ struct PskConnector::State : std::enable_shared_from_this<State> {
         error_code ignored;
         socket.set_option(tcp::no_delay(true), ignored);
         handshake = std::make_shared<PskHandshake>(
-            loop, make_tls_client_transport(std::move(socket), context, ip_to_string(to)),
+            loop, make_bulk_tls(std::move(socket), context, TlsRole::client),
             [this](PskHandshake::Result result) {
                 const auto self = shared_from_this();
                 handshake.reset();

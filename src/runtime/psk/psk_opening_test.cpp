@@ -247,5 +247,26 @@ TEST_F(PskStreams, everything_ends_at_any_moment) {
     }
 }
 
+TEST_F(PskStreams, diverted_streams_have_their_own_places_with_each_choice_of_ciphers) {
+    PskKeys keys = keys_of({3, 3});
+    keys.keys.front().holder = "a feeds";
+    listen(keys);
+    std::vector<PskStream> diverted;
+    listener->divert(" feeds", 3, {},
+                     [&](PskStream stream) { diverted.push_back(std::move(stream)); });
+    std::vector<Outcome<PskStream>> clients;
+    for (std::size_t count = 0; count < kPskStreamsMax; ++count)
+        clients.push_back(connect(keys_of({3})));
+    for (const auto ciphers :
+         {PskCiphers::portable, PskCiphers::fastest, PskCiphers::aes_256, PskCiphers::fastest}) {
+        keys.keys.front().ciphers = ciphers;
+        clients.push_back(connect(keys));
+    }
+    ASSERT_TRUE(wait_for([&] { return listener->counters().refused == 1; }));
+    EXPECT_EQ(servers.size(), kPskStreamsMax);
+    ASSERT_EQ(diverted.size(), 3U);
+    EXPECT_EQ(diverted.front().holder(), "a feeds");
+}
+
 }  // namespace
 }  // namespace grapevine::runtime::psk_opening_test

@@ -16,7 +16,7 @@ struct PskStream::State : std::enable_shared_from_this<State> {
           KeyId its_key, PskLimits its_limits, std::shared_ptr<void> its_place);
 
     void start(Handlers given);
-    void write(Bytes content, Loop::Task done);
+    void write(ByteView content, Loop::Task done);
     void resume();
     void finish();
     void shut_down();
@@ -36,8 +36,9 @@ struct PskStream::State : std::enable_shared_from_this<State> {
     std::unique_ptr<Transport> transport;
     const Endpoint peer;
     const KeyId key;
+    std::string holder;
     PskLimits limits;
-    /// One of the kPskStreamsMax places of a listener, until the stream ends.
+    /// One of the places of a listener, until the stream ends.
     std::shared_ptr<void> place;
     Handlers handlers;
     Timer idle;

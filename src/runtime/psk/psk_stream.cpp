@@ -23,7 +23,8 @@ PskStream::State::State(Loop& its_loop, std::unique_ptr<Transport> its_transport
       key(its_key),
       limits(std::move(its_limits)),
       place(std::move(its_place)),
-      idle(loop, [this] { fell_idle(); }),
+      idle(
+          loop, [this] { fell_idle(); }, Timer::Use::timeout),
       pace(loop, [this] { write_more(); }) {}
 
 void PskStream::State::fail(std::string_view why, Refusal::Code code) {
@@ -96,7 +97,7 @@ void PskStream::State::read_failed(const error_code& failure) {
 
 // -- Writing --
 
-void PskStream::State::write(Bytes content, Loop::Task done) {
+void PskStream::State::write(ByteView content, Loop::Task done) {
     assert(handlers.on_end || is_ended);
     assert(!on_written && !is_finished);
     assert(!content.empty() && content.size() <= kPskFrameBytesMax);
@@ -105,7 +106,7 @@ void PskStream::State::write(Bytes content, Loop::Task done) {
     for (std::size_t index = 0; index < head.size(); ++index) {
         out[index] = static_cast<std::uint8_t>(content.size() >> (24 - 8 * index));
     }
-    std::ranges::copy(content, out.begin() + static_cast<std::ptrdiff_t>(head.size()));
+    std::copy_n(content.data(), content.size(), out.data() + head.size());
     out_bytes = 0;
     on_written = std::move(done);
     const Instant now = loop.now();
@@ -178,8 +179,8 @@ PskStream::PskStream(std::shared_ptr<State> state) : state_(own(std::move(state)
 void PskStream::start(Handlers handlers) {
     state_->start(std::move(handlers));
 }
-void PskStream::write(Bytes frame, Loop::Task done) {
-    state_->write(std::move(frame), std::move(done));
+void PskStream::write(ByteView frame, Loop::Task done) {
+    state_->write(frame, std::move(done));
 }
 void PskStream::pause() {
     state_->is_paused = true;
@@ -195,6 +196,9 @@ const Endpoint& PskStream::peer() const {
 }
 KeyId PskStream::key() const {
     return state_->key;
+}
+const std::string& PskStream::holder() const {
+    return state_->holder;
 }
 std::uint64_t PskStream::bytes_sent() const {
     return state_->bytes_sent;

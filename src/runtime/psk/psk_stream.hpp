@@ -20,7 +20,8 @@
 
 // Ordered bytes between two hosts that share a key: TLS 1.3 over TCP, authenticated only by that
 // key. There are no certificates, names or authorities. Without the key, the handshake fails. For
-// data that is too large for datagrams, such as a full copy of a shared state.
+// data that is too large for datagrams, such as a full copy of a shared state or a busy stream of
+// events.
 //
 // The data consists of frames: a length of four bytes, big endian, from 1 to kPskFrameBytesMax, and
 // as many bytes. Callbacks run on the loop, never within a call, and not after the end of their
@@ -30,11 +31,19 @@ namespace grapevine::runtime {
 /// Derived by the caller from the key of the overlay, only for streams.
 using PskSecret = std::array<std::uint8_t, 32>;
 
+/// The ciphers that a client offers. A listener accepts all of them.
+enum class PskCiphers : std::uint8_t {
+    portable,  ///< ChaCha20-Poly1305, which is fast without AES instructions.
+    fastest,   ///< AES-128-GCM if both processors have AES instructions, and else the portable one.
+    aes_256,   ///< AES-256-GCM only.
+};
+
 /// Its id, the name of the overlay and its holder identify a key. They are sent in clear text.
 struct PskKey {
     KeyId id;
     PskSecret secret{};
     std::string holder{};  ///< Empty for a key that all members have.
+    PskCiphers ciphers = PskCiphers::portable;
 };
 
 /// The secret that a client must prove; nothing if it is refused. It is asked at the beginning and
@@ -68,7 +77,7 @@ public:
     /// Sends one frame of 1 to kPskFrameBytesMax bytes when the rate allows it. `done` is called
     /// when the kernel has taken all of it; only then may the next frame follow. If the stream ends
     /// before, only `on_end` is called.
-    void write(Bytes frame, Loop::Task done);
+    void write(ByteView frame, Loop::Task done);
 
     /// Stops reading after the present frame, so that the other side has to wait.
     void pause();
@@ -81,6 +90,8 @@ public:
     [[nodiscard]] const Endpoint& peer() const;
     /// The key that authenticated the connection.
     [[nodiscard]] KeyId key() const;
+    /// The holder that the client has named. Empty on the side of the client.
+    [[nodiscard]] const std::string& holder() const;
     [[nodiscard]] std::uint64_t bytes_sent() const;      ///< In frames, with their lengths.
     [[nodiscard]] std::uint64_t bytes_received() const;  ///< The same.
 
@@ -102,7 +113,7 @@ struct PskListenerOptions {
 
 struct PskListenerCounters {
     std::uint64_t opened = 0;
-    /// At once because of kPskStreamsMax, or later to make room for another handshake.
+    /// Because all places for such streams are taken, or to make room for another handshake.
     std::uint64_t refused = 0;
     std::uint64_t unproven = 0;   ///< Clients without a key or without TLS.
     std::uint64_t timed_out = 0;  ///< Clients that did not prove a key in time.
@@ -115,6 +126,10 @@ public:
 
     /// Refuses, with the cure, a port in use or an address of another host.
     static Outcome<PskListener> listen(Loop& loop, PskListenerOptions options, Opened on_opened);
+
+    /// Streams whose holder ends with `suffix` go to `on_opened` instead. They have their own
+    /// `limits` and `places`, so that they cannot crowd out the others.
+    void divert(std::string suffix, std::size_t places, PskLimits limits, Opened on_opened);
 
     [[nodiscard]] const Endpoint& bound() const;
     [[nodiscard]] const PskListenerCounters& counters() const;

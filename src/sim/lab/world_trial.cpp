@@ -187,11 +187,11 @@ void WorldTrial::hear(HostIndex host, const overlay::Overlay::Action& action) {
     if (shop_) shop_->take(host, action);
     for (const auto& change : changes_of(action)) hear(host, change);
     if (const auto* event = std::get_if<Overlay::EventDelivered>(&action)) {
-        deliver(host, *event->event);
+        deliver(host, *event->run);
     }
 }
 
-void WorldTrial::deliver(HostIndex host, const protocol::Event& event) {
+void WorldTrial::deliver(HostIndex host, const protocol::Run& event) {
     const protocol::EventKey key{event.stream, event.sequence};
     if (!newest_ || key != *newest_ || has_newest_[host]) return;
     has_newest_[host] = true;

@@ -58,7 +58,7 @@ private:
     void restart(HostIndex host);
     void hear(HostIndex host, const overlay::Overlay::Action& action);
     void hear(HostIndex observer, const protocol::MemberChange& change);
-    void deliver(HostIndex host, const protocol::Event& event);
+    void deliver(HostIndex host, const protocol::Run& event);
     void believe(HostIndex observer, HostIndex member, Belief now);
     void publish(HostIndex host);
     void look();

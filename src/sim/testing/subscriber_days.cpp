@@ -1,6 +1,7 @@
 #include "sim/testing/subscriber_days.hpp"
 
 #include <fmt/core.h>
+#include <functional>
 #include <list>
 #include <map>
 #include <set>
@@ -10,6 +11,7 @@
 #include "control/subscription_cursor.hpp"
 #include "overlay/log_gaps.hpp"
 #include "sim/testing.hpp"
+#include "sim/testing/feed_scenarios.hpp"
 
 namespace grapevine::sim {
 namespace subscribers {
@@ -23,6 +25,7 @@ using control::LogItem;
 /// Shorter than the default, so that an absence can outlast it at little cost.
 constexpr Duration kRetention = 60s;
 constexpr int kEpisodes = 8;
+constexpr int kBusyEpisodes = 2;
 
 EventId stream_of(EventId id) {
     id.sequence = 0;
@@ -50,14 +53,14 @@ struct Subscriber final : LogReader::Sink {
     void take(const LogItem& item, std::string_view cursor) override {
         kept.merge(cursor);
         if (const auto* const event = std::get_if<LogItem::Event>(&item.what)) {
-            const EventId id{event->publisher, event->epoch, event->sequence};
+            const EventId id{event->publisher, event->epoch, event->sequence, event->channel};
             events.insert(id);
             return account(id);
         }
         const auto& gap = std::get<LogItem::Gap>(item.what);
         gap_at = world.now();
         for (std::uint64_t each = gap.first; each <= gap.last; ++each)
-            account({gap.publisher, gap.epoch, each});
+            account({gap.publisher, gap.epoch, each, gap.channel});
     }
     void take(const client::Missed& missed, std::string_view cursor) override {
         kept.merge(cursor);
@@ -86,7 +89,9 @@ struct Subscriber final : LogReader::Sink {
 
 class Days {
 public:
-    explicit Days(std::uint64_t seed) : world_(config_of(seed)), hosts_(world_.size()) {
+    /// With a layout, the streams are busy at times.
+    Days(std::uint64_t seed, std::optional<Layout> layout)
+        : layout_(layout), world_(config_of(seed, layout)), hosts_(world_.size()) {
         world_.on_act([this](HostIndex host, const auto& action) { append(host, action); });
     }
 
@@ -98,8 +103,12 @@ public:
         start(newcomer);
         traffic(3s);
         std::string finding = settle();
-        for (int episode = 0; episode < kEpisodes && finding.empty(); ++episode)
-            finding = chance(0.4) ? harmless_restart() : troubled_restart();
+        const int episodes = layout_ ? kBusyEpisodes : kEpisodes;
+        for (int episode = 0; episode < episodes && finding.empty(); ++episode) {
+            if (layout_) finding = troubled_feeds();
+            if (finding.empty() && layout_ != Layout::channels)
+                finding = chance(0.4) ? harmless_restart() : troubled_restart();
+        }
         return finding.empty() ? violations_of(world_) : finding;
     }
 
@@ -109,8 +118,9 @@ private:
         std::list<Subscriber> subscribers;
     };
 
-    static WorldConfig config_of(std::uint64_t seed) {
-        WorldConfig config = world_config(2 + seed % 4, protocol::Profile::lan, seed);
+    static WorldConfig config_of(std::uint64_t seed, std::optional<Layout> layout) {
+        WorldConfig config = layout ? feed_world(*layout, seed)
+                                    : world_config(2 + seed % 4, protocol::Profile::lan, seed);
         config.protocol.retention_age = kRetention;
         config.network.loss = seed % 3 == 0 ? 0.02 : 0;
         return config;
@@ -125,11 +135,12 @@ private:
     void append(HostIndex host, const overlay::Overlay::Action& action) {
         LogItem item{0, {}, LogItem::Gap()};
         if (const auto* const delivered = std::get_if<overlay::Overlay::EventDelivered>(&action)) {
-            const protocol::Event& event = *delivered->event;
+            const protocol::Run& event = *delivered->run;
             item.what = LogItem::Event{.publisher = control::id_text(event.stream.publisher),
                                        .epoch = event.stream.epoch.value(),
                                        .sequence = event.sequence.value(),
-                                       .topic = event.topic,
+                                       .entries = event.entries,
+                                       .channel = event.stream.channel,
                                        .existed_at = event.existed_at};
         } else if (const auto* const gap = std::get_if<overlay::Overlay::EventGap>(&action)) {
             item.what = overlay::log_gap_of(*gap, {});
@@ -150,6 +161,7 @@ private:
         host.log = std::make_shared<client::EventLog>(
             client::EventLog::Limits{.age_max = kRetention}, std::to_string(++lives_),
             [this, index] { return world_.clock(index); });
+        if (layout_ == Layout::channels) world_.set_interest(index, {kBusyTopic});
         for (Subscriber& each : host.subscribers) each.attach(host.log);
         subscribe(index);
     }
@@ -179,7 +191,8 @@ private:
     }
 
     void publish(HostIndex host, std::size_t bytes = 10) {
-        if (!world_.is_member(host)) return;
+        // A subscriber of a channel gets events only once the publisher knows of its interest.
+        if (!world_.is_member(host) || layout_ == Layout::channels) return;
         const bool is_wanted = chance(0.7);
         EventId id = own_stream(host);
         used_.insert(id);
@@ -197,6 +210,53 @@ private:
         }
     }
 
+    /// Publishes batches of small, middle or large events for 200 ms, at about 5 MB a second.
+    void burst(HostIndex host) {
+        constexpr std::array<std::pair<std::size_t, std::size_t>, 3> kShapes{
+            {{70, 600}, {12, 4000}, {1, 150'000}}};
+        const auto [count, bytes] = kShapes.at(world_.random().below(kShapes.size()));
+        used_.insert(own_stream(host));
+        for (int step = 0; step < (count == 1 ? 7 : 20); ++step) {
+            const auto run = world_.publish_batch(host, numbered_batch(count, bytes)).front();
+            EventId id = own_stream(host);
+            id.channel = run.channel;
+            for (id.sequence = run.first; id.sequence < run.first + run.count; ++id.sequence)
+                published_[id] = world_.now();
+            world_.run_for(count == 1 ? 28ms : 10ms);
+        }
+    }
+
+    /// No fault of a connection may cause a notice.
+    std::string troubled_feeds() {
+        const Moment begun = world_.now();
+        Connections& connections = world_.connections();
+        const HostIndex publisher = any_host();
+        const HostIndex victim = chance(0.5) ? publisher : any_host();
+        if (chance(0.3)) connections.faults().lag = 20ms;
+        if (chance(0.2)) connections.faults().is_blocked = std::bind_front(std::equal_to(), victim);
+        burst(publisher);
+        if (chance(0.4)) connections.stall(victim, chance(0.5) ? 400ms : 1h);
+        if (chance(0.3)) connections.reset(victim);
+        burst(publisher);
+        publish(publisher);
+        world_.run_for(8s);
+        connections.faults() = {};
+        const std::string finding = settle();
+        return finding.empty() ? notice_since(begun, "a fault of connections") : finding;
+    }
+
+    std::string notice_since(Moment begun, std::string_view cause) const {
+        for (const Host& each : hosts_) {
+            for (const Subscriber& one : each.subscribers) {
+                if (one.began < begun &&
+                    std::max({one.gap_at, one.missed_at, one.crash_told_at}) > begun)
+                    return fmt::format("{} at {} s causes a notice", cause,
+                                       seconds(begun.time_since_epoch()));
+            }
+        }
+        return {};
+    }
+
     std::string harmless_restart() {
         const Moment begun = world_.now();
         const HostIndex host = any_host();
@@ -212,15 +272,7 @@ private:
         traffic(3s);
         start(host);
         if (std::string finding = settle(); !finding.empty()) return finding;
-        for (const Host& each : hosts_) {
-            for (const Subscriber& one : each.subscribers) {
-                if (one.began < begun &&
-                    std::max({one.gap_at, one.missed_at, one.crash_told_at}) > begun)
-                    return fmt::format("the restart of m{} at {} s causes a notice", host,
-                                       seconds(begun.time_since_epoch()));
-            }
-        }
-        return {};
+        return notice_since(begun, fmt::format("the restart of m{}", host));
     }
 
     std::string troubled_restart() {
@@ -228,6 +280,7 @@ private:
         const HostIndex first = *victims.begin();
         if (chance(0.5)) world_.partition({first});
         traffic(3s);
+        if (layout_) burst(any_host());
         for (const HostIndex host : victims) {
             if (chance(0.7)) publish(host, chance(0.5) ? 10 : 40'000);
             const Crash crash = chance(0.5) ? Crash::process : Crash::power;
@@ -274,6 +327,7 @@ private:
         return {};
     }
 
+    std::optional<Layout> layout_;
     World world_;
     std::vector<Host> hosts_;
     int lives_ = 0;
@@ -286,7 +340,11 @@ private:
 }  // namespace subscribers
 
 std::string subscriber_days(std::uint64_t seed) {
-    return subscribers::Days(seed).run();
+    return subscribers::Days(seed, std::nullopt).run();
+}
+
+std::string busy_subscriber_days(std::uint64_t seed) {
+    return subscribers::Days(seed, static_cast<Layout>(seed % kLayoutCount)).run();
 }
 
 }  // namespace grapevine::sim

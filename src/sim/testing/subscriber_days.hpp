@@ -18,4 +18,9 @@ namespace grapevine::sim {
 ///   published nothing.
 std::string subscriber_days(std::uint64_t seed);
 
+/// As `subscriber_days`, with bursts of batches that open feeds, and with connections that lag,
+/// stall, break and are blocked. The seed chooses a `Layout` of feed_scenarios.hpp. In channels no
+/// host restarts, because they do not replay what a daemon has missed.
+std::string busy_subscriber_days(std::uint64_t seed);
+
 }  // namespace grapevine::sim

@@ -24,8 +24,14 @@ void append_mark(Bytes& extensions, Extension kind, std::uint32_t mark) {
     writer.integer(mark);
 }
 
-std::optional<ByteView> extension_of(const MemberRecord& record, Extension wanted) {
-    Reader reader(record.extensions);
+void append_empty(Bytes& extensions, Extension kind) {
+    Writer writer(extensions);
+    writer.integer(static_cast<std::uint8_t>(kind));
+    writer.integer(std::uint8_t{0});
+}
+
+std::optional<ByteView> extension_in(ByteView extensions, Extension wanted) {
+    Reader reader(extensions);
     while (!reader.at_end()) {
         const auto type = reader.integer<std::uint8_t>("extension.type");
         const auto size = reader.integer<std::uint8_t>("extension.size");
@@ -35,6 +41,10 @@ std::optional<ByteView> extension_of(const MemberRecord& record, Extension wante
         if (*type == static_cast<std::uint8_t>(wanted)) return *body;
     }
     return std::nullopt;
+}
+
+std::optional<ByteView> extension_of(const MemberRecord& record, Extension wanted) {
+    return extension_in(record.extensions, wanted);
 }
 
 std::optional<std::uint32_t> mark_of(const MemberRecord& record, Extension kind) {
@@ -69,11 +79,19 @@ std::optional<std::uint32_t> settings_mark_of(const MemberRecord& record) {
     return mark_of(record, Extension::settings);
 }
 
+void append_feeds(Bytes& extensions) {
+    append_empty(extensions, Extension::feeds);
+}
+
+bool serves_feeds(const MemberRecord& record) {
+    return extension_of(record, Extension::feeds).has_value();
+}
+
 void append_absence(Bytes& extensions, Absence absence) {
     if (absence == Absence::brief) return;
-    Writer writer(extensions);
-    writer.integer(static_cast<std::uint8_t>(Extension::absence));
-    writer.integer(std::uint8_t{0});
+    // A record has room for only one of the two, and a member that leaves serves no feeds.
+    if (extension_in(extensions, Extension::feeds)) extensions.resize(extensions.size() - 2);
+    append_empty(extensions, Extension::absence);
 }
 
 Absence absence_of(const MemberRecord& record) {

@@ -16,6 +16,7 @@ enum class Extension : std::uint8_t {
     operators = 2,  ///< The member knows admission, and names the operators with this mark.
     settings = 3,   ///< A hash of the settings that must be equal on all members.
     absence = 4,    ///< Only in a farewell, and without content: the member stays away for long.
+    feeds = 5,      ///< Without content: the member serves feeds over TCP.
 };
 
 using BootKeyBytes = std::array<std::uint8_t, 32>;
@@ -31,6 +32,10 @@ std::optional<std::uint32_t> operators_mark_of(const MemberRecord& record);
 
 void append_settings_mark(Bytes& extensions, std::uint32_t mark);
 std::optional<std::uint32_t> settings_mark_of(const MemberRecord& record);
+
+/// This item must be the last one, because a farewell needs its room.
+void append_feeds(Bytes& extensions);
+bool serves_feeds(const MemberRecord& record);
 
 void append_absence(Bytes& extensions, Absence absence);
 /// For a record with `leaving`. Releases up to 0.6.0 announce no long absence.

@@ -9,6 +9,7 @@
 #include "wire/native/announcement.hpp"
 #include "wire/native/codec.hpp"
 #include "wire/native/extensions.hpp"
+#include "wire/native/feed_messages.hpp"
 #include "wire/native/greeting.hpp"
 #include "wire/testing/samples.hpp"
 
@@ -372,6 +373,48 @@ TEST(Golden, the_greeting_of_a_twin) {
         EXPECT_FALSE(decode_greeting(ByteView(body).first(size)));
     ++body[body.size() - sizeof(Signature) - 1];
     EXPECT_EQ(decode_greeting(body).error().code, Error::Code::unsupported);
+}
+
+TEST(Golden, feed_messages) {
+    const Bytes entry{1, 0, 0, 0, 1, 't', 'x'};
+    const std::vector<FeedMessage> messages{
+        FeedSubscribe{300, {MemberId(7), Epoch(8), 9}, EventSequence(1000)},
+        FeedStop{300},
+        FeedAck{},
+        FeedRun{300, EventSequence(1000), 1, WallTime{5}, false, true, 2, 40, EventSequence(1200),
+                7},
+        FeedData{entry},
+        FeedEnd{300, EventSequence(900), EventSequence(1200)},
+        FeedPing{}};
+    const auto append = [](Bytes& out, const FeedMessage& message) {
+        append_feed_message(out, message);
+        if (const auto* const data = std::get_if<FeedData>(&message))
+            Writer(out).bytes(data->bytes);
+    };
+    Bytes frame;
+    for (const FeedMessage& message : messages) append(frame, message);
+    expect_golden("feed_messages", "one frame with each message of feeds", frame);
+    Bytes again;
+    for (ByteView rest = frame; !rest.empty();) {
+        const ByteView before = rest;
+        append(again, pop_feed_message(rest).value());
+        ByteView cut = before.first(before.size() - rest.size() - 1);
+        EXPECT_FALSE(pop_feed_message(cut));
+    }
+    EXPECT_EQ(again, frame);
+}
+
+TEST(Golden, a_farewell_takes_the_room_of_the_feeds_in_a_full_record) {
+    MemberRecord record;
+    record.extensions = encode_boot_key({});
+    append_operators_mark(record.extensions, 1);
+    append_settings_mark(record.extensions, 2);
+    append_feeds(record.extensions);
+    EXPECT_TRUE(serves_feeds(record));
+    append_absence(record.extensions, Absence::lasting);
+    EXPECT_EQ(record.extensions.size(), 48U);
+    EXPECT_EQ(absence_of(record), Absence::lasting);
+    EXPECT_EQ(settings_mark_of(record), 2U);
 }
 
 }  // namespace

@@ -91,7 +91,7 @@ private:
         Outcome<control::MemberView> member(const std::string&) const override {
             return control::MemberView();
         }
-        void publish(control::Publish, control::Reply<control::PublishReceipt>) override {
+        void publish(control::Publication, control::Reply<control::PublishReceipt>) override {
             assert(false && "the old REST API sends digests");
         }
         Outcome<control::gossiperl::StatisticsView> statistics(

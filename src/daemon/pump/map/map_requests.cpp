@@ -340,7 +340,7 @@ void MapRequests::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
     }
 }
 
-void MapRequests::open_copies(const Endpoint& bound) {
+runtime::PskListener* MapRequests::open_copies(const Endpoint& bound) {
     StateCopies::Hooks hooks;
     hooks.page = [this](const wire::StatePosition& start, std::size_t bytes_max) {
         return overlay_.node().state().copy_page(start, bytes_max);
@@ -363,7 +363,8 @@ void MapRequests::open_copies(const Endpoint& bound) {
         const auto key = overlay_.key_to_serve(pump_.loop.now(), id, holder);
         return key ? std::optional(key->secret.bytes()) : std::nullopt;
     };
-    copies_.emplace(pump_.loop, overlay_.settings().name, bound, std::move(hooks));
+    return copies_.emplace(pump_.loop, overlay_.settings().name, bound, std::move(hooks))
+        .listener();
 }
 
 void MapRequests::note_state(const overlay::Overlay::StateChanged& changed) {

@@ -42,7 +42,8 @@ public:
                                         std::function<bool(control::StateEntryView)> take);
 
     /// Serves copies on the TCP port of `bound`. Call once, before the overlay's first input.
-    void open_copies(const Endpoint& bound);
+    /// Returns the listener of the TCP port; null if the port was taken.
+    runtime::PskListener* open_copies(const Endpoint& bound);
     void fetch_copy(const overlay::Overlay::CopyWanted& wanted);
     /// See StateCopies::interrupt.
     void interrupt_copies();

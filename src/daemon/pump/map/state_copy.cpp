@@ -104,7 +104,7 @@ void StateCopies::send_page(const std::shared_ptr<Serving>& serving) {
     writer.bytes(page.body);
     serving->is_last = !page.next;
     if (page.next) serving->next = *page.next;
-    serving->stream->write(std::move(frame), [this, serving] { send_page(serving); });
+    serving->stream->write(frame, [this, serving] { send_page(serving); });
 }
 
 // -- Fetching --
@@ -146,7 +146,7 @@ void StateCopies::on_connected(Outcome<runtime::PskStream> stream) {
     Writer writer(request);
     writer.integer(kVersion);
     write_position(writer, fetching_->next);
-    fetching_->stream->write(std::move(request), [] {});
+    fetching_->stream->write(request, [] {});
 }
 
 void StateCopies::on_page(ByteView frame) {

@@ -61,6 +61,8 @@ public:
     void interrupt();
     /// Where others can fetch copies from us; nothing if the port was taken.
     [[nodiscard]] std::optional<Endpoint> bound() const;
+    /// The listener of the overlay's TCP port; null if the port was taken.
+    [[nodiscard]] runtime::PskListener* listener() { return listener_ ? &*listener_ : nullptr; }
     /// Asked for each connection and page; nothing ends the copy.
     using OwnKey = std::function<std::optional<runtime::PskKey>()>;
     /// One at a time. Calls `ended` at the end, never from within this call.

@@ -33,9 +33,10 @@ TEST_F(QueryRequestsTest, each_of_two_requests_for_the_matrix_is_answered) {
 }
 
 TEST_F(QueryRequestsTest, a_traced_event_is_found_at_its_publisher) {
-    const auto receipt = wait<control::PublishReceipt>([&](const auto& reply) {
-                             pump_->publish({.topic = "a", .is_traced = true}, reply);
-                         }).value();
+    const auto receipt =
+        wait<control::PublishReceipt>([&](const auto& reply) {
+            pump_->publish(control::Publish{.topic = "a", .is_traced = true}, reply);
+        }).value();
     const control::TraceEvent wanted{
         .event = {receipt.publisher, receipt.epoch, receipt.sequence, receipt.channel}};
     const auto trace =

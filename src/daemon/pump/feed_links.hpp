@@ -1,0 +1,57 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+
+#include "base/bytes.hpp"
+#include "base/lifetime.hpp"
+#include "daemon/pump/pump_context.hpp"
+#include "protocol/feeds/feed_link.hpp"
+#include "runtime/psk/psk_stream.hpp"
+
+namespace grapevine::daemon {
+
+/// The TLS connections that carry an overlay's feeds. The overlay decides when they open and close,
+/// and how many bytes are under way (protocol/feeds/feed_link.hpp).
+///
+/// A connection writes one frame at a time, so a turn of the loop encrypts at most
+/// kPskFrameBytesMax for it.
+class FeedLinks {
+public:
+    explicit FeedLinks(const PumpContext& pump) : pump_(pump) {}
+
+    /// Accepts the connections for feeds that reach this listener.
+    void listen(runtime::PskListener& listener);
+
+    // The actions of the overlay. None of them gives it an input.
+    void open(const overlay::Overlay::OpenLink& wanted);
+    void send(protocol::SendOnLink message);
+    void close(protocol::FeedLink link);
+
+    [[nodiscard]] std::size_t count() const { return connections_.size(); }
+
+private:
+    struct Connection {
+        std::optional<runtime::PskConnector> connector;
+        std::optional<runtime::PskStream> stream;
+        std::deque<protocol::SendOnLink> queue;
+        bool is_writing = false;
+        Lifetime lifetime;
+    };
+
+    void start(protocol::FeedLink link, runtime::PskStream stream);
+    void flush();
+    void write(Connection& connection);
+    void on_refused(MemberId peer, const Refusal& refusal);
+    void on_closed(protocol::FeedLink link);
+
+    const PumpContext& pump_;
+    std::map<protocol::FeedLink, Connection> connections_;
+    bool is_flush_posted_ = false;
+    Bytes frame_;  ///< A buffer for `write`, which keeps its capacity while there are connections.
+    Instant next_log_at_{};
+    Lifetime lifetime_;
+};
+
+}  // namespace grapevine::daemon

@@ -1,0 +1,103 @@
+// Connects a node's buses of events with the machines of feeds. See feeds/feed_client.hpp.
+
+#include <utility>
+
+#include "base/overloaded.hpp"
+#include "protocol/node.hpp"
+#include "wire/native/extensions.hpp"
+
+namespace grapevine::protocol {
+
+void Node::link_opened(Instant now, FeedLink link) {
+    if (link.role == FeedLink::Role::client) {
+        feed_client_.opened(now, link.peer);
+    } else {
+        feed_server_.opened(now, link.peer);
+        if (!is_peer(link.peer)) feed_server_.drop(link.peer);
+    }
+    finish_events(now);
+}
+
+void Node::link_received(Instant now, FeedLink link, ByteView frame) {
+    if (link.role == FeedLink::Role::client) {
+        feed_client_.handle(now, link.peer, frame);
+    } else {
+        feed_server_.handle(now, link.peer, frame);
+    }
+    finish_events(now);
+}
+
+void Node::link_closed(Instant now, FeedLink link) {
+    if (link.role == FeedLink::Role::client) {
+        feed_client_.closed(now, link.peer);
+    } else {
+        feed_server_.closed(link.peer);
+    }
+    finish_events(now);
+}
+
+void Node::close_links(Instant now) {
+    feed_client_.drop_all();
+    feed_server_.drop_all();
+    finish_events(now);
+}
+
+FeedChecks Node::feed_checks() {
+    return {.can_serve =
+                [this](Instant now, MemberId member) {
+                    // Releases before 0.7.0 would log each connection as an unknown request.
+                    return !has_left_ && is_peer(member) && feed_client_.can_ask(now, member) &&
+                           wire::native::serves_feeds(*membership_.find(member)->record);
+                },
+            .is_subscribed =
+                [this](MemberId member, const wire::StreamId& stream) {
+                    return feed_server_.is_subscribed(member, stream);
+                }};
+}
+
+const Events* Node::find_bus(std::uint32_t channel) const {
+    return channel == 0 ? &events_ : channels_.find(channel);
+}
+
+void Node::with_bus(Instant now, std::uint32_t channel, const std::function<void(Events&)>& input) {
+    if (channel == 0) return input(events_);
+    channels_.with_bus(now, channel, input);
+}
+
+void Node::pass(Instant now, const FeedWanted& wanted) {
+    feed_client_.want(now, wanted.source, wanted.stream);
+}
+
+void Node::pass(Instant now, const FeedAbandoned& abandoned) {
+    feed_server_.abandoned(now, abandoned.member, abandoned.stream);
+}
+
+bool Node::settle_feeds(Instant now) {
+    const auto to_driver = [this](auto& action) { outbox_.push(std::move(action)); };
+    const auto subscribe = [&](FeedClient::Ready& ready) {
+        with_bus(now, ready.stream.channel, [&](Events& bus) {
+            if (const auto first = bus.begin_feed(ready.stream, ready.source))
+                feed_client_.subscribe(now, ready.source, ready.stream, *first);
+        });
+    };
+    const auto receive = [&](FeedClient::Received& received) {
+        const wire::StreamId stream = received.run->stream;
+        bool is_wanted = false;
+        with_bus(now, stream.channel, [&](Events& bus) {
+            is_wanted =
+                bus.handle_run(now, received.source, std::move(received.run), received.highest);
+        });
+        if (!is_wanted) feed_client_.stop(now, received.source, stream);
+    };
+    const auto end = [&](FeedClient::Ended& ended) {
+        with_bus(now, ended.stream.channel, [&](Events& bus) {
+            bus.end_feed(now, ended.stream, ended.source);
+            if (ended.frontier)
+                bus.handle(now, ended.source, wire::EventFrontier{false, {*ended.frontier}});
+        });
+    };
+    const bool is_busy = drain(feed_client_, Overloaded{subscribe, receive, end, to_driver});
+    return drain(feed_server_, to_driver) || is_busy;
+}
+
+}  // namespace grapevine::protocol

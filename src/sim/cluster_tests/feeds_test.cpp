@@ -1,0 +1,155 @@
+#include <gtest/gtest.h>
+
+#include "sim/testing.hpp"
+#include "sim/testing/feed_scenarios.hpp"
+#include "support/seeds.hpp"
+
+namespace grapevine::sim::feeds_test {
+namespace {
+
+using namespace std::chrono_literals;
+using grapevine::testing::for_each_seed;
+
+struct Group {
+    explicit Group(WorldConfig config) : world(std::move(config)) {
+        EXPECT_TRUE(start_and_converge(world));
+        world.run_for(5s);
+    }
+    ~Group() { EXPECT_EQ(violations_of(world), ""); }
+    Group(const Group&) = delete;
+    Group& operator=(const Group&) = delete;
+
+    [[nodiscard]] const protocol::Node& node(HostIndex host) const {
+        return world.overlay(host).node();
+    }
+    [[nodiscard]] protocol::Events::Counters events(HostIndex host) const {
+        return node(host).event_counters();
+    }
+    [[nodiscard]] std::size_t served() const { return node(0).feed_server().feed_count(); }
+    void expect_all(std::uint64_t count) const {
+        for (const HostIndex host : world.members())
+            EXPECT_EQ(events(host).delivered, count) << host;
+    }
+
+    World world;
+};
+
+TEST(Feeds, a_busy_stream_leaves_the_datagrams_and_an_idle_one_returns_to_them) {
+    for_each_seed(4, [](std::uint64_t seed) {
+        Group group(feed_world(Layout::star, seed));
+        std::uint64_t count = publish_busily(group.world, 0, 200ms);
+        const std::uint64_t pushed = group.events(0).pushed;
+        const std::uint64_t bytes = group.world.overlay(0).counters().bytes_sent;
+        const std::uint64_t later = publish_busily(group.world, 0, 200ms);
+        EXPECT_EQ(group.served(), 4U);
+        EXPECT_EQ(group.events(0).pushed, pushed);
+        EXPECT_GT(group.world.overlay(0).counters().bytes_sent - bytes, 4 * later * 1800);
+        group.expect_all(count += later);
+        group.world.run_for(5s);
+        EXPECT_EQ(group.world.connections().end_count(), 0U);
+        ASSERT_TRUE(group.world.publish(0, "t", {}));
+        group.world.run_for(10ms);
+        group.expect_all(count + 1);
+        EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+    });
+}
+
+TEST(Feeds, a_thousand_events_a_second_and_a_single_large_one_open_no_connection) {
+    Group group(feed_world(Layout::star, 1));
+    ASSERT_TRUE(group.world.publish(0, "t", Bytes(kEventPayloadBytesMax)));
+    group.world.run_for(1s);
+    for (int step = 0; step < 500; ++step) {
+        ASSERT_TRUE(group.world.publish(0, "t", Bytes(128)));
+        group.world.run_for(1ms);
+        ASSERT_EQ(group.world.connections().end_count(), 0U);
+    }
+    EXPECT_EQ(group.node(1).feed_client().counters().begun, 0U);
+}
+
+TEST(Feeds, nobody_connects_to_an_old_publisher_or_in_an_overlay_with_rumors) {
+    WorldConfig old = feed_world(Layout::star, 1);
+    old.has_feeds = [](HostIndex host) { return host != 0; };
+    WorldConfig rumors = feed_world(Layout::star, 1);
+    rumors.protocol.dissemination = protocol::Dissemination::rumor;
+    for (const WorldConfig& config : {old, rumors}) {
+        Group group(config);
+        const std::uint64_t count = publish_busily(group.world, 0, 150ms);
+        EXPECT_EQ(group.served(), 0U);
+        group.world.run_for(5s);
+        group.expect_all(count);
+        EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+    }
+}
+
+TEST(Feeds, with_tcp_blocked_all_events_arrive_at_once_in_datagrams) {
+    Group group(feed_world(Layout::star, 1));
+    group.world.connections().faults().is_blocked = [](HostIndex) { return true; };
+    const std::uint64_t count = publish_busily(group.world, 0, 300ms);
+    group.expect_all(count);
+    group.world.run_for(6s);
+    EXPECT_EQ(group.node(1).feed_client().counters().failures, 1U);
+}
+
+TEST(Feeds, a_restarted_member_fetches_a_backlog_of_a_dead_publisher_from_any_holder) {
+    for_each_seed(4, [](std::uint64_t seed) {
+        Group group(feed_world(Layout::star, seed));
+        const std::uint64_t count = publish_busily(group.world, 0, 500ms);
+        group.world.kill(0, Crash::process);
+        group.world.kill(1, Crash::process);
+        group.world.run_for(3s);
+        group.world.start(1);
+        group.world.run_for(3s);
+        group.expect_all(count);
+        EXPECT_GT(group.node(1).feed_client().counters().events, count / 2);
+        EXPECT_EQ(group.events(1).pushed, 0U) << "a backlog is not forwarded";
+    });
+}
+
+TEST(Feeds, a_source_without_the_position_causes_one_gap_and_the_rest_arrives) {
+    for_each_seed(4, [](std::uint64_t seed) {
+        WorldConfig config = feed_world(Layout::star, seed);
+        config.protocol.retention_bytes = std::size_t{1} << 20U;
+        Group group(config);
+        std::uint64_t count = publish_busily(group.world, 0, 200ms);
+        group.world.connections().stall(1, 400ms);
+        count += publish_busily(group.world, 0, 400ms);
+        group.world.run_for(5s);
+        EXPECT_EQ(group.events(1).gaps, 1U);
+        EXPECT_EQ(group.events(1).delivered + group.events(1).lost, count);
+        EXPECT_GT(group.events(1).delivered, count / 2);
+    });
+}
+
+TEST(Feeds, a_thin_connection_still_slows_its_publisher) {
+    Group group(feed_world(Layout::star, 1));
+    publish_busily(group.world, 0, 200ms);
+    group.world.connections().faults().bytes_per_second = 500'000;
+    publish_busily(group.world, 0, 2s);
+    EXPECT_EQ(group.served(), 4U);
+    EXPECT_GT(group.events(0).pressure_heard, 0U);
+    EXPECT_GT(group.world.publish_at(0), group.world.clock(0));
+}
+
+TEST(Feeds, the_death_of_a_member_and_a_new_key_close_connections) {
+    Group group(feed_world(Layout::star, 1));
+    publish_busily(group.world, 0, 200ms);
+    group.world.leave(4);
+    group.world.run_for(100ms);
+    EXPECT_EQ(group.served(), 3U);
+    ASSERT_TRUE(group.world.rotate_keys(0));
+    EXPECT_EQ(group.served(), 0U);
+    const std::uint64_t count = publish_busily(group.world, 0, 200ms) * 2;
+    group.world.run_for(5s);
+    group.expect_all(count);
+}
+
+TEST(Feeds, old_members_get_live_runs_from_their_relays) {
+    for_each_seed(6, [](std::uint64_t seed) { EXPECT_EQ(relayed_feeds(seed), ""); });
+}
+
+TEST(Feeds, datagrams_take_over_from_a_stalled_connection) {
+    for_each_seed(6, [](std::uint64_t seed) { EXPECT_EQ(stalled_feeds(seed), ""); });
+}
+
+}  // namespace
+}  // namespace grapevine::sim::feeds_test
