@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"syscall"
 
 	"grapevine.example/grapevine"
 )
@@ -20,39 +22,65 @@ const serverVariable = "THROUGHPUT_SERVER" // Names the program of this run.
 var (
 	servers []int               // The process id of each host. Host 0 publishes or writes.
 	daemons []*grapevine.Client // A client of each host, if the servers are Grapevine's.
+
+	overlayKey string
+	stopped    atomic.Int64 // The id of the process that may end.
 )
 
-func addressOf(host int) string { return fmt.Sprint("127.0.1.", host+1) }
-func folderOf(host int) string  { return fmt.Sprintf("%s/h%d", must(os.Getwd()), host) }
-func natsURL(host int) string   { return fmt.Sprint("nats://127.0.0.1:", 4222+host) }
+func folderOf(host int) string { return fmt.Sprintf("%s/h%d", must(os.Getwd()), host) }
+func natsURL(host int) string  { return fmt.Sprint("nats://127.0.0.1:", 4222+host) }
 
-func serve(arguments string) {
-	output := must(os.Create(folderOf(len(servers)) + ".log"))
+func serve(host int, arguments string) {
+	output := must(os.Create(folderOf(host) + ".log"))
 	command := exec.Command(os.Getenv(serverVariable), strings.Fields(arguments)...)
 	command.Env, command.Stderr = []string{"PATH=" + os.Getenv("PATH")}, output
 	check(command.Start())
-	servers = append(servers, command.Process.Pid)
+	if host == len(servers) {
+		servers = append(servers, 0)
+	}
+	servers[host] = command.Process.Pid
 	go func() {
 		err := command.Wait()
+		if stopped.Load() == int64(command.Process.Pid) {
+			return
+		}
 		log.Fatalf("%serror: %s has ended: %v", must(os.ReadFile(output.Name())), command.Path, err)
 	}()
 }
 
 func newClient(host int) *grapevine.Client {
-	return must(grapevine.New(grapevine.Options{State: folderOf(host), Overlay: "bench"}))
+	return must(grapevine.New(grapevine.Options{State: folderOf(host), Overlay: "bench",
+		OnError: func(err error) {
+			if stopped.Load() == 0 { // Otherwise the row has stopped a daemon on purpose.
+				log.Print(err)
+			}
+		}}))
+}
+
+func startDaemon(host int) {
+	serve(host, fmt.Sprintf(`agent --config empty.toml --services none.d --overlay bench --key %s
+		--name h%d --state h%[2]d --bind %s:9471 --dns-bind %[3]s:8600 --advertise %s:9471
+		--seed %s:9471 --http-bind 127.0.0.1:0 %s`, overlayKey, host, addressOf(host),
+		advertisedAddressOf(host), advertisedAddressOf(0), *agentFlags))
+	await("a daemon", func() bool {
+		_, err := os.Stat(folderOf(host) + "/run.json")
+		return err == nil
+	})
+}
+
+// stopDaemon returns when the process has ended.
+func stopDaemon(host int) {
+	stopped.Store(int64(servers[host]))
+	check(syscall.Kill(servers[host], syscall.SIGTERM))
+	await("the end of a daemon", func() bool { return syscall.Kill(servers[host], 0) != nil })
 }
 
 func startGrapevine(count int) {
 	key := must(exec.Command(os.Getenv(serverVariable), "keys", "generate").Output())
 	check(os.WriteFile("empty.toml", nil, 0o600))
+	overlayKey = string(key)
 	for host := range count {
-		serve(fmt.Sprintf(`agent --config empty.toml --services none.d --overlay bench --key %s
-			--name h%d --state h%[2]d --bind %s:9471 --dns-bind %[3]s:8600 --seed %s:9471
-			--http-bind 127.0.0.1:0 %s`, key, host, addressOf(host), addressOf(0), *agentFlags))
-		await("a daemon", func() bool {
-			_, err := os.Stat(folderOf(host) + "/run.json")
-			return err == nil
-		})
+		startDaemon(host)
 		daemons = append(daemons, newClient(host))
 	}
 	for _, daemon := range daemons {
@@ -79,7 +107,7 @@ func metric(name string, of ...*grapevine.Client) (sum float64) {
 func makeCertificate(hostCount int) {
 	names := "subjectAltName=IP:127.0.0.1"
 	for host := range hostCount {
-		names += ",IP:" + addressOf(host)
+		names += ",IP:" + advertisedAddressOf(host)
 	}
 	check(exec.Command("openssl", strings.Fields(`req -x509 -nodes -subj /CN=bench -newkey ec
 		-pkeyopt ec_paramgen_curve:P-256 -keyout key.pem -out cert.pem -addext `+names)...).Run())
@@ -91,7 +119,7 @@ http: "%s:8222"
 cluster {
 	name: bench
 	listen: "%[3]s:6222"
-	advertise: "%[3]s:6222"
+	advertise: "%s:6222"
 	routes: ["nats://%s:6222"]
 	tls {cert_file: "cert.pem", key_file: "key.pem", ca_file: "cert.pem"}
 }
@@ -103,9 +131,10 @@ func startNATS(count int) {
 	makeCertificate(count)
 	for host := range count {
 		path := fmt.Sprintf("h%d.conf", host)
-		config := fmt.Appendf(nil, natsConfig, host, 4222+host, addressOf(host), addressOf(0))
+		config := fmt.Appendf(nil, natsConfig, host, 4222+host, addressOf(host),
+			advertisedAddressOf(host), advertisedAddressOf(0))
 		check(os.WriteFile(path, config, 0o600))
-		serve("-c " + path)
+		serve(host, "-c "+path)
 		await("a server", func() bool { return hasRoutes(host, 0) })
 	}
 	for host := range count {
@@ -131,7 +160,7 @@ func startEtcd(count int) {
 		peers = append(peers, fmt.Sprintf("h%d=https://%s:2380", host, addressOf(host)))
 	}
 	for host := range count {
-		serve(fmt.Sprintf(`--name h%d --data-dir h%[1]d --initial-cluster %s
+		serve(host, fmt.Sprintf(`--name h%d --data-dir h%[1]d --initial-cluster %s
 			--peer-cert-file cert.pem --peer-key-file key.pem --peer-trusted-ca-file cert.pem
 			--listen-peer-urls https://%s:2380 --initial-advertise-peer-urls https://%[3]s:2380
 			--listen-client-urls http://%[3]s:2379 --advertise-client-urls http://%[3]s:2379`,
