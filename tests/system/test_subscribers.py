@@ -1,17 +1,36 @@
-"""Events for subscribers only, with real daemons: who reads gets them, and nobody else."""
+"""Subscribers with real daemons: the manual's first program, and events for subscribers only."""
 
 import itertools
 import json
+import re
 import select
 import subprocess
+import sys
 import unittest
 
 import pytest
 
-from harness.daemons import BINARY, NO_DEATHS, Daemon, environment
-from harness.waiting import eventually
+from harness.daemons import BINARY, CHECKOUT, NO_DEATHS, Daemon, environment
+from harness.waiting import becomes, eventually
 
 pytestmark = pytest.mark.sanitized
+
+
+@pytest.mark.parametrize("page", ["docs/guide/events.md", "clients/README.md"])
+def test_the_first_program_of_a_page_gets_its_own_event_and_later_ones(page, tmp_path):
+    program = re.findall(r"```python\n(.*?)```", (CHECKOUT / page).read_text(), re.S)[0]
+    output = tmp_path / "output"
+    with Daemon("--overlay", "demo", "--bind", "127.0.0.1:0") as daemon, output.open("w") as file:
+        variables = environment(GRAPEVINE_STATE=str(daemon.state),
+                                PYTHONPATH=str(CHECKOUT / "clients/python"))
+        process = subprocess.Popen([sys.executable, "-Buc", program], stdout=file, env=variables)
+        try:
+            becomes(output.read_text, "deploy.started version 12\n")
+            daemon.ok("publish", "deploy.finished", "ok")
+            becomes(output.read_text, "deploy.started version 12\ndeploy.finished ok\n")
+        finally:
+            process.kill()
+            process.wait()
 
 
 class Subscribers(unittest.TestCase):
