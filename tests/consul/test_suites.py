@@ -17,8 +17,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from comparison import GUIDE
-from harness.daemons import BINARY
+from harness.daemons import BINARY, CHECKOUT
 from harness.processes import Processes
 from harness.waiting import PATIENCE
 from suites.fetch import FOLDER, fetch
@@ -131,7 +130,7 @@ class Suites(unittest.TestCase):
                 self.surprises.append(f"{test.name}: {failure}")
         return failures.count(None), len(tests)
 
-    def test_nine_of_ten_pass_and_the_guide_has_the_counts(self) -> None:
+    def test_nine_of_ten_pass_and_the_readme_has_the_counts(self) -> None:
         counts = [self.run_suite("go", go_tests(), self.variables),
                   self.run_suite("python", python_tests(self.python_variables),
                                  self.python_variables)]
@@ -139,7 +138,8 @@ class Suites(unittest.TestCase):
         print(f"together: {passing} of {applying}", flush=True)
         assert not self.surprises, "\n".join(self.surprises)
         self.assertGreaterEqual(100 * passing, PASSING_PERCENT_LEAST * applying)
-        guide = " ".join(GUIDE.read_text().split())
+        page = CHECKOUT / "tests/consul/README.md"
+        text = " ".join(page.read_text().split())
         for count in counts:
             words = "{} of {}".format(*count)
-            self.assertTrue(words in guide, f'{GUIDE} does not say "{words}"')
+            self.assertTrue(words in text, f'{page} does not say "{words}"')

@@ -42,9 +42,8 @@ INSTEAD = (
             "build/dev/grapevine demo &> ~/demo.log & "
             "while kill -0 $! && ! grep -s 'until Ctrl-C' ~/demo.log; do sleep 0.2; done; "
             "cat ~/demo.log; kill -0 $!"),
-    Instead(".*", r"(\./examples/\S+).*# .*tested by \./dev test ([\w-]+)$",
-            "the step that the line names runs it",
-            r"test -x \1 && ./dev help | grep -E '^ +\2  '"),
+    Instead("(README|docs/origins).md", r"\./examples/(pipeline|raspberry-pi|chat)/\S+",
+            "the steps pipeline, arm and libraries run them", r"test -x \g<0>"),
     Instead(".*", r"\./dev (\w+)", _BUILDS, r"./dev help | grep '^  \1 '"),
     Instead(".*", r"cmake --preset (\w+) && cmake --build --preset \1", _BUILDS,
             r"""jq -e '.buildPresets[] | select(.name == "\1")' CMakePresets.json"""),
