@@ -16,8 +16,8 @@ from world import World, expect
 
 PAYLOAD_BYTES = 100
 ROUNDS = 5
-# As clients/README.md states. A share of curl's rate is no bound for a library: curl parses
-# nothing, so that share falls whenever the daemon becomes faster.
+# A share of curl's rate is no bound for a library: curl parses nothing, so that share falls
+# whenever the daemon becomes faster.
 EVENTS_A_SECOND_MIN = {"go": 60_000, "java": 60_000, "typescript": 60_000}
 
 

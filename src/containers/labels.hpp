@@ -7,7 +7,7 @@
 #include "containers/container.hpp"
 #include "control/services.hpp"
 
-// Makes instances of the labels of a container; docs/guide/containers.md has the rules.
+// Makes instances of the labels of a container; docs/reference/containers.md has the rules.
 namespace grapevine::containers {
 
 /// The key of the metadata that names the engine's socket. It marks an instance as ours.

@@ -1,4 +1,4 @@
-// "Build your own" and "Use the library" in a browser.
+// "Build your own" and "Embed it in C++" in a browser.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,7 +39,7 @@ test("each downloaded step prints what the page shows, with the command of the p
     expect(output).toBe(`${await page.locator(".own-run samp").textContent()}\n`);
     await page.locator(".own-neighbours a").last().click();
   }
-  await page.getByRole("heading", { name: "Use the library" }).waitFor();
+  await page.getByRole("heading", { name: "Embed it in C++" }).waitFor();
   await page.getByText("#include").first().waitFor();
   await closeClean(seen);
 });
@@ -72,7 +72,7 @@ test.each([["laptop", kLaptop], ["phone", kPhone]])("on a %s nothing sticks out,
   const seen = await walk("build", screen);
   const { page } = seen;
   if (name === "phone") await page.getByLabel("Rust").check();
-  for (const heading of [...kSteps.map((_, index) => `Step ${index + 1}:`), "Use the library"]) {
+  for (const heading of [...kSteps.map((_, index) => `Step ${index + 1}:`), "Embed it in C++"]) {
     await page.getByRole("heading", { name: heading }).waitFor();
     await picture(page, `build-${name}-${heading.replace(/\W/g, "")}`, 0, { fullPage: name === "phone" });
     expect(await sticksOut(page, screen.viewport.width), heading).toEqual([]);

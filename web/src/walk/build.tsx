@@ -112,7 +112,7 @@ function Neighbours({ index }: { index: number }) {
     <nav class="own-neighbours" aria-label="Next and previous step">
       {before === undefined ? <span /> : <a href={addressOf(index - 1)}>← {before.title}</a>}
       {after === undefined
-        ? <a href="#/walk/library">Use the library →</a> : <a href={addressOf(index + 1)}>{after.title} →</a>}
+        ? <a href="#/walk/library">Embed it in C++ →</a> : <a href={addressOf(index + 1)}>{after.title} →</a>}
     </nav>
   );
 }

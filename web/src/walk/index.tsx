@@ -25,7 +25,7 @@ const kParts: readonly Part[] = [
   ...kNumbered.slice(1),
   ...stories("service"),
   part("build", "Build your own"),
-  part("library", "Use the library"),
+  part("library", "Embed it in C++"),
 ];
 
 function Contents({ current }: { current: string }) {

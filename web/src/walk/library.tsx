@@ -1,4 +1,4 @@
-// "Use the library": a program on the daemon's own rumor mongering, with explanations.
+// "Embed it in C++": a program on the daemon's own rumor mongering, with explanations.
 
 import source from "../../../examples/rumor/main.cpp?raw";
 import { kExampleExplanations } from "./build_words";
@@ -15,7 +15,7 @@ const kHowToRun = [
 export function Library() {
   return (
     <article class="own">
-      <h1>Use the library</h1>
+      <h1>Embed it in C++</h1>
       <div class="own-text">
         <p>
           In <a href="#/walk/build">Build your own</a> you write the algorithm. This C++ program takes
