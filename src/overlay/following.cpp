@@ -124,6 +124,8 @@ void Overlay::follow_change(Instant now, const protocol::MemberChange& change) {
     seeds_.company(now,
                    others == 0 ? discovery::Seeds::Company::none : discovery::Seeds::Company::some);
     if (announcer_) announcer_->company(now, others);
+    // The first host has no seeds. If it crashed before it had saved a peer, it would return alone.
+    if (cached_peers_.empty()) cache_peers();
 }
 
 void Overlay::follow_record(Instant now, const protocol::MemberChange& change) {

@@ -91,6 +91,7 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
     if (!rollout_.values().empty()) node_.configure(Instant{}, rollout_.config());
     node_.restore_state({start.state.salt, std::move(start.state.floor), start.state.horizon},
                         start.state.cells, start.state.damaged_ids);
+    cached_peers_ = start.image.peers;
     node_.restore_streams(start.now, start.image.streams, start.image.peers.size());
     if (!start.state.stray_rows.empty())
         persist(storage::erase_stray_rows(settings_.name, start.state));

@@ -525,7 +525,7 @@ private:
     Summaries summaries_;
     discovery::Seeds seeds_;
     std::optional<discovery::Announcer> announcer_;  ///< Only with groups in the settings.
-    std::vector<storage::CachedPeer> cached_peers_;  ///< As last written in this life.
+    std::vector<storage::CachedPeer> cached_peers_;  ///< As they are on the disk.
     Sessions sessions_;
     Outbox<Action> outbox_;
     bool is_writing_ = false;  ///< A flushed write is not on the disk yet.

@@ -383,6 +383,14 @@ TEST(Overlay, a_new_address_of_a_known_member_must_prove_itself) {
     EXPECT_EQ(wire.at(1).node().events().counters().delivered, before);
 }
 
+TEST(PeerCache, has_the_first_peer_at_once) {
+    Wire wire;
+    wire.add(1, {});
+    wire.add(2, {"10.0.0.1:9471"});
+    wire.run_for(1s);
+    EXPECT_EQ(wire.image(1).peers.size(), 1U);
+}
+
 TEST(PeerCache, is_written_for_a_new_peer_and_after_a_failure_only) {
     Wire wire;
     const auto writes_within = [&](Duration time) {
