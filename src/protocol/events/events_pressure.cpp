@@ -60,8 +60,12 @@ void Events::ask_for_frontier(MemberId member) {
 void Events::watch_backlog(Instant now, Flow& flow) {
     const std::uint64_t missing = flow.stream.lacking();
     // A member for which the publisher waits is at most one window and one event behind.
-    const std::uint64_t missing_min = std::min<std::uint64_t>(
-        Backlog::kMissingMin, 2 + 2 * window_bytes() / (flow.event_bytes + kEventOverheadBytes));
+    const std::uint64_t beyond_window =
+        2 + 2 * window_bytes() / (flow.event_bytes + kEventOverheadBytes);
+    // A feed brings nothing while its source is busy, and then a whole window. A report of such a
+    // pause would slow the publisher to a few events a second.
+    const std::uint64_t missing_min =
+        flow.feed.is_running() ? beyond_window : std::min(Backlog::kMissingMin, beyond_window);
     const auto shortfall = flow.backlog.sample(now, pressure_interval(), self_, missing,
                                                flow.stream.known() - missing, missing_min);
     if (shortfall) relay(now, flow.stream.id(), *shortfall);

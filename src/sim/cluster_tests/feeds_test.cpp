@@ -124,10 +124,21 @@ TEST(Feeds, a_thin_connection_still_slows_its_publisher) {
     Group group(feed_world(Layout::star, 1));
     publish_busily(group.world, 0, 200ms);
     group.world.connections().faults().bytes_per_second = 500'000;
-    publish_busily(group.world, 0, 2s);
+    // The backlog exceeds two windows after 1.2 s, and a report takes two samples after that.
+    publish_busily(group.world, 0, 3s);
     EXPECT_EQ(group.served(), 4U);
     EXPECT_GT(group.events(0).pressure_heard, 0U);
     EXPECT_GT(group.world.publish_at(0), group.world.clock(0));
+}
+
+TEST(Feeds, a_backlog_below_two_windows_does_not_slow_the_publisher) {
+    Group group(feed_world(Layout::star, 1));
+    std::uint64_t count = publish_busily(group.world, 0, 200ms);
+    group.world.connections().faults().bytes_per_second = 1'000'000;
+    count += publish_busily(group.world, 0, 1100ms);
+    group.world.run_for(5s);
+    EXPECT_EQ(group.events(0).pressure_heard, 0U);
+    group.expect_all(count);
 }
 
 TEST(Feeds, the_death_of_a_member_and_a_new_key_close_connections) {
