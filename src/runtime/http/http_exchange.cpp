@@ -273,7 +273,8 @@ private:
         return refuse(Refusal::Code::unavailable,
                       fmt::format("{} ended the connection before its answer: {}", where(),
                                   failure.message()),
-                      options().socket.empty() ? other_scheme() : "has it stopped? see its log");
+                      options().socket.empty() ? "has it stopped? if not, " + other_scheme()
+                                               : "has it stopped? see its log");
     }
 
     [[nodiscard]] std::string other_scheme() const {
