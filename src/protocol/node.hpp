@@ -177,6 +177,11 @@ public:
     };
     /// Publishes all entries of a well-formed batch (base/event_batch.hpp) as runs, or none.
     Outcome<std::vector<Published>> publish_batch(Instant now, WallTime wall, ByteView batch);
+    /// See `Events::hand_over`; for the events of all channels.
+    void hand_over(Instant now);
+    [[nodiscard]] bool is_handed_over() const {
+        return events_.is_handed_over() && channels_.is_handed_over();
+    }
     /// Stores where our stream ends. A later event opens it again.
     void close_stream(Instant now);
     /// If not, the next event on channel 0 causes a write.

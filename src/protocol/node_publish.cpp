@@ -76,6 +76,11 @@ void Node::note_published(Instant now, std::uint32_t channel, EventSequence last
         outbox_.push(PersistStreams{.text = own_streams_.to_store(now), .is_opening = true});
 }
 
+void Node::hand_over(Instant now) {
+    channels_.hand_over(now);
+    events(now)->hand_over(now);
+}
+
 void Node::close_stream(Instant now) {
     if (own_streams_.is_empty() || GV_MUTANT(end_never_known)) return;
     own_streams_.close();

@@ -1,5 +1,6 @@
 """Busy streams of events between real daemons, which use TCP."""
 
+import concurrent.futures
 import signal
 import struct
 import unittest
@@ -63,4 +64,20 @@ class Feeds(unittest.TestCase):
         self.publish(one, 10)
         eventually(lambda: one.counters()["feed_connections"] == 0)
         two.process.send_signal(signal.SIGCONT)
+        self.await_all(two)
+
+    def test_an_overlay_that_is_opened_again_first_hands_over_its_events(self):
+        one, two = self.pair()
+        config = one.folder / "grapevine.toml"
+        config.write_text('[overlay.demo]\nsubscriber_topics = ["other"]\n')
+        self.publish_until_fed(one, two)
+        two.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(two.process.send_signal, signal.SIGCONT)
+        self.publish(one, 10)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            change = pool.submit(one.ok, "reload")
+            eventually(lambda: change.done() or one.view()["state"] != "running")
+            two.process.send_signal(signal.SIGCONT)
+        change.result()
+        self.assertEqual(one.view()["subscriber_topics"], ["other"])
         self.await_all(two)

@@ -389,7 +389,7 @@ void Host::change(const std::string& name, const OverlayLayers& next, Shown repl
         overlays_.at(name).state = OverlayState::starting;
     };
     const auto open_again = [this, name, keep] { launcher_.open(name, keep); };
-    launcher_.close(name, Farewell::no, [closed, open_again] { closed(open_again); });
+    launcher_.close(name, Farewell::silent, [closed, open_again] { closed(open_again); });
     entry.state = OverlayState::starting;
 }
 

@@ -551,7 +551,8 @@ void OverlayLauncher::set_service_files(const std::string& name) {
 void OverlayLauncher::close(const std::string& name, Farewell farewell,
                             std::function<void()> done) {
     HostedOverlay& entry = overlays_.at(name);
-    if (farewell != Farewell::no && entry.services && entry.pump) entry.services->announce_leave();
+    const bool is_announced = farewell != Farewell::no && farewell != Farewell::silent;
+    if (is_announced && entry.services && entry.pump) entry.services->announce_leave();
     if (farewell == Farewell::for_good) {
         entry.post([now_ms = runtime::wall_now().unix_ms + entry.clock_correction_ms](
                        OverlayPump& pump) { write_own_retirement(pump, now_ms); });
@@ -561,7 +562,7 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
     entry.obstacle.reset();
     host_.sampler.set(name, {}, {});
     // Without a farewell it is opened again at once.
-    if (farewell != Farewell::no) stop_services(entry);
+    if (is_announced) stop_services(entry);
     const auto closed = [&loop = host_.loop, done = lifetime_.guard(std::move(done))] {
         loop.post(done);
     };
@@ -575,12 +576,20 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
                 closed();
             });
         };
-        if (farewell != Farewell::no) {
-            pump->leave(farewell == Farewell::brief ? wire::Absence::brief : wire::Absence::lasting,
-                        finish);
-        } else {
+        const auto end_stream = [pump, finish] {
             pump->close_stream();
             finish();
+        };
+        switch (farewell) {
+            case Farewell::no:
+                return end_stream();
+            case Farewell::silent:
+                return pump->hand_over(end_stream);
+            case Farewell::brief:
+                return pump->leave(wire::Absence::brief, finish);
+            case Farewell::yes:
+            case Farewell::for_good:
+                return pump->leave(wire::Absence::lasting, finish);
         }
     });
 }

@@ -38,7 +38,8 @@ class OverlayLauncher {
 public:
     using Shown = control::Reply<control::OverlayView>;
     /// `brief`: only the daemon stops. `for_good`: the other members also retire this host.
-    enum class Farewell : std::uint8_t { yes, no, brief, for_good };
+    /// `silent`: as `no`, but the events that are under way are handed over first.
+    enum class Farewell : std::uint8_t { yes, no, silent, brief, for_good };
     /// What the disk has of one overlay.
     struct Stored {
         storage::OverlayImage image;

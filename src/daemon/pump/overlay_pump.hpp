@@ -76,6 +76,9 @@ public:
     [[nodiscard]] virtual const Endpoint& bound() const = 0;
 
     // -- Of native overlays only --
+    /// Calls `done` when other members have the events that were published here, or after
+    /// kHandOverMax. `leave` does this by itself.
+    virtual void hand_over(std::function<void()> done) { done(); }
     /// The last call if there is no `leave`: stores where our stream of events ends.
     virtual void close_stream() {}
     /// The addresses to announce (port 0: the bound one), and all that this host has now.

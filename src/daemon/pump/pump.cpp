@@ -218,24 +218,27 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
     drain();
 }
 
+void Pump::hand_over(std::function<void()> done) {
+    const auto is_handed_over = [this] {
+        const Instant now = loop_.now();
+        overlay_->node(now)->hand_over(now);
+        drain();
+        return overlay_->node().is_handed_over() && !writes_->has_waiting_replies();
+    };
+    wait_until(is_handed_over, loop_.now() + kHandOverMax, std::move(done));
+}
+
 void Pump::leave(wire::Absence absence, std::function<void()> done) {
     parts_->events.leave_clients();
-    const auto hand_over = [this] {
-        const Instant now = loop_.now();
-        overlay_->node(now)->events(now)->hand_over(now);
-        drain();
-        return overlay_->node().events().is_handed_over() && !writes_->has_waiting_replies();
-    };
     const auto is_told = [this] {
         return overlay_->node().rumors().hot_count() == 0 ||
                overlay_->node().membership().peer_count() == 0;
     };
-    wait_until(hand_over, loop_.now() + kHandOverMax,
-               [this, absence, is_told, done = std::move(done)]() mutable {
-                   overlay_->leave(loop_.now(), absence);
-                   drain();
-                   wait_until(is_told, loop_.now() + kFarewellMax, std::move(done));
-               });
+    hand_over([this, absence, is_told, done = std::move(done)]() mutable {
+        overlay_->leave(loop_.now(), absence);
+        drain();
+        wait_until(is_told, loop_.now() + kFarewellMax, std::move(done));
+    });
 }
 
 void Pump::close_stream() {

@@ -72,6 +72,7 @@ public:
     void relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets) override;
     void snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) override;
     void leave(wire::Absence absence, std::function<void()> done) override;
+    void hand_over(std::function<void()> done) override;
     void close_stream() override;
     [[nodiscard]] const Endpoint& bound() const override;
     void when_written(std::move_only_function<void(Outcome<void>)> done) override;

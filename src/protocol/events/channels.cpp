@@ -189,6 +189,18 @@ Instant Channels::publish_at(Instant now) {
     return latest;
 }
 
+void Channels::hand_over(Instant now) {
+    for (auto& [number, channel] : channels_) {
+        channel->events.hand_over(now);
+        drain(*channel);
+    }
+}
+
+bool Channels::is_handed_over() const {
+    return std::ranges::all_of(
+        channels_, [](const auto& channel) { return channel.second->events.is_handed_over(); });
+}
+
 std::optional<Pace::State> Channels::pressure(Instant now) const {
     std::optional<Pace::State> worst;
     for (const auto& [number, channel] : channels_) {

@@ -133,6 +133,9 @@ public:
     void held_up() {
         for (auto& [number, channel] : channels_) channel->events.held_up();
     }
+    /// See `Events::hand_over`; for all channels.
+    void hand_over(Instant now);
+    [[nodiscard]] bool is_handed_over() const;
     /// See `Events::wipe`; for all channels, also those that are opened later.
     void wipe(WallTime before);
     /// The member that slows us down most, over all channels.

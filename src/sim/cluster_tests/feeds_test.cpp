@@ -141,6 +141,29 @@ TEST(Feeds, a_backlog_below_two_windows_does_not_slow_the_publisher) {
     group.expect_all(count);
 }
 
+TEST(Feeds, a_publisher_that_stops_first_hands_over_the_events_of_its_channels) {
+    WorldConfig config = feed_world(Layout::star, 1);
+    config.subscriber_topics = {kBusyTopic};
+    Group group(std::move(config));
+    World& world = group.world;
+    for (HostIndex host = 1; host < world.size(); ++host) world.set_interest(host, {kBusyTopic});
+    world.run_for(5s);
+    std::uint64_t count = publish_busily(world, 0, 200ms);
+    world.connections().faults().bytes_per_second = 1'000'000;
+    count += publish_busily(world, 0, 200ms);
+    ASSERT_EQ(group.served(), 4U);
+    ASSERT_LT(group.events(1).delivered, count);
+    const auto hand_over = [](overlay::Overlay& overlay, Instant now) {
+        overlay.node(now)->hand_over(now);
+        return overlay.node().is_handed_over();
+    };
+    world.run_until([&] { return world.command(0, "hand_over", hand_over); }, 2s, 20ms);
+    world.leave(0);
+    world.kill(0, Crash::process);
+    world.run_for(10s);
+    group.expect_all(count);
+}
+
 TEST(Feeds, the_death_of_a_member_and_a_new_key_close_connections) {
     Group group(feed_world(Layout::star, 1));
     publish_busily(group.world, 0, 200ms);

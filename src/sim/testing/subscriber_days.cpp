@@ -181,8 +181,8 @@ private:
             return world_.kill(index, *crash);
         }
         const auto hand_over = [](overlay::Overlay& overlay, Instant now) {
-            overlay.node(now)->events(now)->hand_over(now);
-            return overlay.node().events().is_handed_over();
+            overlay.node(now)->hand_over(now);
+            return overlay.node().is_handed_over();
         };
         world_.run_until([&] { return world_.command(index, "hand_over", hand_over); }, 2s, 20ms);
         world_.leave(index);
