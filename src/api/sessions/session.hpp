@@ -52,6 +52,7 @@ public:
     [[nodiscard]] const std::shared_ptr<control::Log>& log() const { return log_; }
     [[nodiscard]] bool holds(std::string_view instance) const;
 
+    [[nodiscard]] bool has_part(const std::string& name) const { return parts_.contains(name); }
     /// Refuses a new name at the limit.
     [[nodiscard]] Outcome<void> check_room(const std::string& name) const;
     /// A part with the same name ends after the new one has begun.

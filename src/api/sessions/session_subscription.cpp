@@ -75,21 +75,21 @@ Outcome<std::shared_ptr<SessionSubscription>> SessionSubscription::open(
 }
 
 void SessionSubscription::read(std::string& items, std::size_t bytes_max) {
-    if (sent_bytes_ >= window_bytes()) return;
+    if (sent_bytes_ >= window_bytes_) return;
     items_.swap(items);
     reader_.read(wants_batches_ ? kPageItemsMax : kSubscriptionReadItemsMax, bytes_max, *this);
     const client::LogReader::Position news = reader_.take_position();
     if (is_position_due_ || news != client::LogReader::Position::told)
         items_ += position("position", news);
     sent_bytes_ += items_.size();
-    if (sent_bytes_ >= window_bytes()) items_ += position("paused");
+    if (sent_bytes_ >= window_bytes_) items_ += position("paused");
     items_.swap(items);
 }
 
 /// Otherwise the last events of other topics could look lost after the restart.
 std::string SessionSubscription::last_items() {
-    return reader_.has_untold_sequences() && sent_bytes_ < window_bytes() ? position("position")
-                                                                          : "";
+    return reader_.has_untold_sequences() && sent_bytes_ < window_bytes_ ? position("position")
+                                                                         : "";
 }
 
 void SessionSubscription::take(const LogItem& item, std::string_view cursor) {

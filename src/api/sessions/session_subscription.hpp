@@ -4,6 +4,7 @@
 #include <string>
 
 #include "api/json/decode.hpp"
+#include "api/limits.hpp"
 #include "api/sessions/session.hpp"
 #include "client/log_reader.hpp"
 
@@ -25,6 +26,8 @@ public:
 
     /// See docs/reference/batches.md.
     void send_batches() { wants_batches_ = true; }
+    /// For a client that has shown that it reads. One that never reads keeps the small window.
+    void widen_window() { window_bytes_ = kBatchWindowBytes; }
     [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { is_position_due_ = reader_.offset() != reported_offset_; }
@@ -33,9 +36,6 @@ public:
 private:
     void take(const control::LogItem& item, std::string_view cursor) override;
     void take(const client::Missed& missed, std::string_view cursor) override;
-    [[nodiscard]] std::size_t window_bytes() const {
-        return wants_batches_ ? kBatchWindowBytes : kSubscriptionWindowBytes;
-    }
     [[nodiscard]] bool wants_batches() const override { return wants_batches_; }
     void take_batch(const control::LogItem& item, ByteView batch, std::string_view cursor) override;
     [[nodiscard]] std::string position(std::string_view type,
@@ -44,6 +44,7 @@ private:
     std::string name_;
     client::LogReader reader_;
     std::string items_;  ///< Of the running `read`.
+    std::size_t window_bytes_ = kSubscriptionWindowBytes;
     std::size_t sent_bytes_ = 0;
     std::uint64_t reported_offset_ = 0;
     bool is_position_due_ = false;

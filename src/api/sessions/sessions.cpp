@@ -157,7 +157,10 @@ Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) 
     const auto session = GV_TRY(session_with_room(service, call));
     wanted.id = call.path_value("part");
     const auto part = GV_TRY(SessionSubscription::open(session->log(), std::move(wanted)));
-    if (GV_TRY(call.query_truth("batches", false))) part->send_batches();
+    if (GV_TRY(call.query_truth("batches", false))) {
+        part->send_batches();
+        if (session->has_part(call.path_value("part"))) part->widen_window();
+    }
     SubscriptionStart start{part->cursor()};
     session->put(call.path_value("part"), part);
     return start;

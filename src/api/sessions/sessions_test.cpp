@@ -152,6 +152,21 @@ TEST_F(Sessions, a_subscription_pauses_after_its_window_and_others_continue) {
     EXPECT_EQ(take("subscription"), Texts{"1"});
 }
 
+TEST_F(Sessions, a_subscription_with_batches_gets_the_large_window_when_it_is_put_again) {
+    const auto events_until_paused = [this] {
+        put("subscriptions/1?batches=true", R"({"topics":["t"]})");
+        std::size_t count = 0;
+        for (bool is_paused = false; !is_paused && count < 10; ++count) {
+            log.append_event("t", std::string(kSubscriptionWindowBytes, 'x'));
+            while (stream->pending > 0) stream->drain();
+            is_paused = stream->take().contains(R"("type":"paused")");
+        }
+        return count;
+    };
+    EXPECT_EQ(events_until_paused(), 1U);
+    EXPECT_EQ(events_until_paused(), kBatchWindowBytes / kSubscriptionWindowBytes);
+}
+
 TEST_F(Sessions, wrong_cursors_and_patterns_are_refused) {
     for (const char* cursor : {"", "life1", "at:", "at:l-1,x", "at:l-1,a-1-0:1", "at:l-1,:-"}) {
         EXPECT_EQ(resume(cursor), 400) << cursor;
