@@ -132,6 +132,9 @@ TEST(Pressure, a_clogged_link_slows_its_publisher_and_nobody_else_notices) {
         const Moment clogged_until = world.now() + 15s;
         const Moment end = world.now() + 30s;
         while (world.now() < end) {
+            // A feed uses the same link. Only the slow member asks for one.
+            world.connections().faults().bytes_per_second =
+                world.now() < clogged_until ? 100'000 : Connections::Faults().bytes_per_second;
             if (world.now() < clogged_until) {
                 for (HostIndex from = 0; from < 12; ++from) {
                     if (from == kSlow) continue;
