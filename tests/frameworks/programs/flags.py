@@ -11,13 +11,22 @@ from openfeature.event import ProviderEvent
 DEFAULTS = {"boolean": False, "string": "default", "integer": -1, "float": -1.0, "object": {}}
 events: list[str] = []
 
-for event in ProviderEvent:
-    api.add_handler(event, lambda details, name=event.value: events.append(
-        " ".join([name, *(details.flags_changed or ())])))
+
+def add_handlers() -> None:
+    for event in ProviderEvent:
+        api.add_handler(event, lambda details, name=event.value: events.append(
+            " ".join([name, *(details.flags_changed or ())])))
+
+
+if "--fork" not in sys.argv:
+    add_handlers()
 getattr(api, "set_provider_and_wait", api.set_provider)(GrapevineProvider())
-if "--fork" in sys.argv and (child := os.fork()):
-    os.waitpid(child, 0)
-    sys.exit()
+if "--fork" in sys.argv:
+    if child := os.fork():
+        os.waitpid(child, 0)
+        sys.exit()
+    # The SDK runs handlers in a pool of threads, which can block a child if the parent has used it.
+    add_handlers()
 for line in sys.stdin:
     kind, _, flag = json.loads(line).partition(" ")
     if kind == "events":
