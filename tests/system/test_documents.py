@@ -36,7 +36,7 @@ _INSTALLS = "./dev test install does it, on a system with an init"
 INSTEAD = (
     Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/peers/run .*)", _MEASURES,
             r"accepts \1"),
-    Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/throughput/run) .*", _MEASURES,
+    Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/throughput/run)", _MEASURES,
             r"test -x \1"),
     Instead("README.md", r"\./dev run", "the program is built; the next lines need its demo",
             "build/dev/grapevine demo &> ~/demo.log & "
