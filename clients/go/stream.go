@@ -94,7 +94,8 @@ func (s *stream) readBatch(size int) (entries, error) {
 	}
 	var batch entries
 	if size > batchBytesMax {
-		batch = make(entries, size) // It is one event, whose payload the application keeps.
+		// A large batch has one event, and the application keeps its payload.
+		batch = make(entries, size)
 	} else {
 		batch = newEntries(size)[:size]
 	}

@@ -58,7 +58,7 @@ inline constexpr std::size_t kSessionPartsMax = 256;
 /// What a subscription of a session sends before its client has to ask for more.
 /// At the limit: it pauses; further items wait in the log.
 inline constexpr std::size_t kSubscriptionWindowBytes = 1024 * 1024;
-/// The same for a subscription with batches whose client has read a window and asks for more.
+/// The window of a subscription with batches, once its client has read one and asks for more.
 /// At the limit: it pauses; further items wait in the log.
 inline constexpr std::size_t kBatchWindowBytes = 4 * 1024 * 1024;
 /// Sites in `http.origins`.

@@ -30,7 +30,7 @@ public:
     explicit Connections(World& world) : world_(world) {}
 
     [[nodiscard]] Faults& faults() { return faults_; }
-    /// The present connections of `host` carry nothing for this time, and nobody is told.
+    /// Stops all bytes on the open connections of `host` for `duration`. Neither end gets an error.
     void stall(HostIndex host, Duration duration);
     /// The present connections of `host` end with a reset at both ends. Their bytes are lost.
     void reset(HostIndex host);

@@ -250,7 +250,7 @@ void Adapter::settle(Instant now) {
                            waiting[send.to].push_back(std::move(send.section));
                        },
                        [&](const protocol::Events::Deliver& ready) { deliver(*ready.run); },
-                       [](const protocol::FeedWanted&) {},  // It has no feeds.
+                       [](const protocol::FeedWanted&) {},  // Feeds are not used here.
                        [](const protocol::FeedAbandoned&) {},
                        [](const protocol::Events::Gap&) {},
                    },

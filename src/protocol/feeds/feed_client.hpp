@@ -77,7 +77,7 @@ public:
 
     /// False while `source` is avoided, and at the limits.
     [[nodiscard]] bool can_ask(Instant now, MemberId source) const;
-    /// Opens a connection if there is none. `Ready` follows unless that fails.
+    /// Connects to `source`, unless we are connected. `Ready` follows if the connection works.
     void want(Instant now, MemberId source, const wire::StreamId& stream);
     void subscribe(Instant now, MemberId source, const wire::StreamId& stream, EventSequence first);
     /// Asks the source to end the feed. Runs that are under way still arrive.

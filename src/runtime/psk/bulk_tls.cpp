@@ -54,7 +54,7 @@ public:
             if (SSL_read_ex(tls_.get(), (room + count).data(), room.size() - count, &part) == 1) {
                 count += part;
             } else if (const error_code failure = last_failure(0); failure != kWouldBlock) {
-                read_failure_ = failure;  // It is reported after the bytes before it.
+                read_failure_ = failure;  // The reader gets the earlier bytes first.
             } else {
                 break;
             }
