@@ -67,6 +67,10 @@ def is_crash(item):
     return item.get("cause") == "publisher_restart"
 
 
+def crash_notices(followers):
+    return [sum(map(is_crash, list(followers[name].items))) for name in ("d1", "d3")]
+
+
 def delivered(follower):
     return [item for item in list(follower.items)
             if item.get("topic") != "marker" and not is_crash(item)]
@@ -181,7 +185,7 @@ def replay_in_all_ways(tap, daemons, followers, captured, strangers):
         replay(captured, same, as_sender)
         replay(captured, others, as_stranger)
         unchanged(f"after a restart of a receiver ({way})")
-        crashes = [sum(map(is_crash, followers[name].items)) for name in ("d1", "d3")]
+        crashes = crash_notices(followers)
         check(crashes == [int(way == "kill")] * 2, "only the crash gives one notice", crashes)
     daemons["d1"].publish("afterwards", "still here")
     eventually(lambda: all("still here" in f.payloads() for f in followers.values()),
@@ -198,6 +202,9 @@ def restart(daemons, followers, way, status):
     all_see(daemons)
     followers["d2"] = Follower(daemons["d2"], "from=oldest")
     catch_up(daemons, followers)
+    if way == "kill":
+        # The notice comes from a hidden key of d2's record, which can be slower than d2's events.
+        eventually(lambda: all(crash_notices(followers)), "d1 and d3 give notice of the crash")
     return agreed_state(daemons)
 
 
