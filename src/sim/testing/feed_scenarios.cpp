@@ -68,10 +68,20 @@ std::uint64_t publish_busily(World& world, HostIndex host, Duration duration) {
 
 std::string relayed_feeds(std::uint64_t seed) {
     using namespace feed_scenarios;
-    World world(feed_world(Layout::tree, seed));
+    // Requests show a relay that keeps its runs only if nothing else causes them. Two things would:
+    // datagrams of a batch in random order can exceed the events that a stream puts together at
+    // once, and a tree that forms under a batch can cut off a branch for a while.
+    WorldConfig config = feed_world(Layout::tree, seed);
+    config.network.delay_mean = Duration::zero();
+    World world(std::move(config));
     if (!start_and_converge(world)) return world.why_not_converged();
-    world.run_for(5s);
-    std::uint64_t count = publish_busily(world, 0, 300ms);
+    std::uint64_t count = 0;
+    for (; count < 5; ++count) {
+        world.run_for(1s);
+        world.publish_batch(0, numbered_batch(1, 8, count));
+    }
+    world.run_for(1s);
+    count += publish_busily(world, 0, 300ms);
     const auto requested = [&world] {
         std::uint64_t sum = 0;
         for (HostIndex host = 0; host < world.size(); ++host)
@@ -82,8 +92,7 @@ std::string relayed_feeds(std::uint64_t seed) {
     const std::uint64_t later = publish_busily(world, 0, 300ms);
     count += later;
     world.run_for(3s);
-    // A tree that still changes can cause a few requests.
-    if (requested() - before > later / 2)
+    if (requested() > before)
         return fmt::format("{} fragments of {} events are requested", requested() - before, later);
     return finding_of(world, count);
 }
