@@ -14,8 +14,10 @@ TESTS_SKIPPED=0
 # first of the first kind, and uses the processor time that is left.
 WAITING_STEPS=''
 COMPUTING_STEPS=''
-BACKGROUND_STEPS=()
-BACKGROUND_PID=''
+# Steps that run beside the others at the usual priority, once the step SIDE_BEGINS_WITH begins.
+SIDE_STEPS=''
+SIDE_BEGINS_WITH=''
+declare -A LANE_OF=() # For each step that runs in the background, the process that performs it.
 STEP_PID=''
 # If it is set, steps that pass leave their results there, and a later run does not repeat them.
 RESUME_FOLDER=''
@@ -96,13 +98,12 @@ run_steps() {
         rm -f "$LOG_FOLDER/$name".{skipped,note,command,result,inputs}
         : >"$LOG_FOLDER/$name.txt"
     done
-    BACKGROUND_STEPS=() BACKGROUND_PID=''
+    LANE_OF=()
     trap interrupt_steps INT TERM
     for name in "$@"; do
         index=$((index + 1))
-        if [[ -z $BACKGROUND_PID && " $WAITING_STEPS " == *" $name "* ]]; then
-            start_background "${@:index+1}"
-        fi
+        [[ " $WAITING_STEPS " != *" $name "* ]] || start_lane 19 "$COMPUTING_STEPS" "${@:index+1}"
+        [[ $name != "$SIDE_BEGINS_WITH" ]] || start_lane 0 "$SIDE_STEPS" "${@:index+1}"
         run_step "$name" "[$index/$#]"
     done
     trap - INT TERM
@@ -111,7 +112,7 @@ run_steps() {
 # Steps have process groups of their own, so that this ends all that they have started.
 interrupt_steps() {
     local group
-    for group in $STEP_PID $BACKGROUND_PID; do kill -- -"$group" 2>/dev/null || true; done
+    for group in $STEP_PID "${LANE_OF[@]}"; do kill -- -"$group" 2>/dev/null || true; done
     printf '\ninterrupted\n'
     exit 130
 }
@@ -125,27 +126,29 @@ perform_step() {
     echo "$code $((SECONDS - started))" >"$LOG_FOLDER/$1.result"
 }
 
-# start_background NAME...: the computing ones, one after the other, at the lowest priority.
-start_background() {
-    local name
-    for name in "$@"; do
-        [[ " $COMPUTING_STEPS " != *" $name "* ]] || BACKGROUND_STEPS+=("$name")
+# start_lane NICENESS STEPS NAME...: performs those of the names that are among the steps and in no
+# lane yet, one after the other, in the background.
+start_lane() {
+    local niceness=$1 steps=$2 name names=()
+    for name in "${@:3}"; do
+        [[ " $steps " != *" $name "* || -n ${LANE_OF[$name]:-} ]] || names+=("$name")
     done
+    ((${#names[@]} > 0)) || return 0
     set -m
     (
         set +m
-        renice -n 19 -p $BASHPID >/dev/null
-        for name in "${BACKGROUND_STEPS[@]}"; do CTEST_SECONDS=1200 perform_step "$name"; done
+        ((niceness == 0)) || renice -n "$niceness" -p $BASHPID >/dev/null
+        for name in "${names[@]}"; do CTEST_SECONDS=1200 perform_step "$name"; done
     ) &
-    BACKGROUND_PID=$!
+    for name in "${names[@]}"; do LANE_OF[$name]=$!; done
     set +m
 }
 
 run_step() {
     local name=$1 number=$2 code=1 seconds=0 log=$LOG_FOLDER/$1.txt
     [[ -t 1 ]] || printf '%s %s ...\n' "$number" "${name//_/ }"
-    if [[ " ${BACKGROUND_STEPS[*]} " == *" $name "* ]]; then
-        STEP_PID=$BACKGROUND_PID
+    if [[ -n ${LANE_OF[$name]:-} ]]; then
+        STEP_PID=${LANE_OF[$name]}
     else
         rm -f "$LOG_FOLDER/$name.result" # It may be named twice.
         set -m
@@ -203,8 +206,7 @@ finish_step() {
         [[ -z $RESUME_FOLDER ]] || echo "$seconds $((TESTS_PASSED - passed_before))" \
             "$((TESTS_SKIPPED - skipped_before)) $note" >"$RESUME_FOLDER/$name"
     fi
-    [[ $result == skipped || " ${BACKGROUND_STEPS[*]} " != *" $name "* ]] ||
-        note+="${note:+, }beside other steps"
+    [[ $result == skipped || -z ${LANE_OF[$name]:-} ]] || note+="${note:+, }beside other steps"
     STEP_ROWS+=("$name|$result|$seconds|$note")
     printf '%s %s: %s in %s%s\n' "$number" "${name//_/ }" "$(coloured "$result")" \
         "$(minutes_and_seconds "$seconds")" "${note:+ ($note)}"

@@ -27,6 +27,9 @@ run_in_shell() {
         # These two end only if they run at the same time.
         step_waiting() { timeout 20 sh -c "until [ -f build/computed ]; do sleep 0.05; done"; }
         step_computing() { [[ $(nice) == 19 ]] && touch build/computed; }
+        step_sharing() { step_waiting; }
+        step_side() { touch build/computed; }
+        SIDE_BEGINS_WITH=sharing SIDE_STEPS="side claiming"
         WAITING_STEPS=waiting COMPUTING_STEPS="computing broken careless killed tested"
         # 20,000 tests, more than a pipe holds.
         step_tested() {
@@ -67,6 +70,8 @@ expect 1 $'why claiming failed\n___ test_it ___\nE   the claim' claiming plain
 expect 0 '20000 passed, 0 failed, beside other steps' waiting computing tested
 expect 1 '20000 passed, 2 failed' waiting computing broken careless tested
 expect 1 '0 passed, 2 failed' waiting computing killed tested
+expect 0 '(beside other steps)' plain sharing side
+expect 1 '20000 passed, 1 failed' sharing waiting side claiming tested
 
 echo good >"$FOLDER/input"
 SKIP_UNCHANGED=1 expect 0 'pure: passed' pure

@@ -5,9 +5,18 @@
 DEFAULT_STEPS=(layers build unit web system clients simulated)
 CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan lint
     heavy year mutations)
-NAMED_STEPS=(unit-gcc tsan libraries platforms install old-programs calls frameworks site
-    consul-clients grpc-clients containers pipeline pipeline-hosts deploys setup alerts provisioning
-    endurance other-builds upgrades arm benchmarks determinism asan-simulated year-admission seeds)
+# All steps, in the order of `./dev test release`. It begins with those that can fail when they lack
+# processor time, so that only the computing steps run beside them. The side steps mostly wait for
+# hosts and other products, and run beside those of the libraries.
+RELEASE_STEPS=(layers format workflows build unit web system clients scenarios calls consul-clients
+    grpc-clients deploys frameworks site benchmarks
+    libraries old-programs mono lint-libraries sanitizers fuzz asan
+    setup provisioning platforms install containers pipeline pipeline-hosts alerts endurance
+    other-builds upgrades unit-gcc tsan arm
+    seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
+SIDE_STEPS='setup provisioning platforms install containers pipeline pipeline-hosts alerts'
+SIDE_STEPS+=' endurance'
+SIDE_BEGINS_WITH=libraries
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' sanitizers lint other-builds'
@@ -107,10 +116,11 @@ step_unit() {
     run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'simulated|heavy'
 }
 
+build_tests_with_gcc() { CMAKE_OPTION=-DGRAPEVINE_TESTS=ON build release gv_everyday; }
+
 # The packages are built by g++, which no other unit tests use.
 step_unit-gcc() {
-    run_logged cmake --preset release -DGRAPEVINE_TESTS=ON
-    build release gv_everyday
+    build_tests_with_gcc
     use_memory_for_files
     GRAPEVINE_FEWER_SEEDS=1 run_ctest --test-dir build/release -j $((JOBS + 1)) -LE heavy
 }
@@ -480,6 +490,8 @@ step_provisioning() {
 # A step of its own, so that a release compiles these while other steps wait for daemons.
 step_other-builds() {
     build_earlier_releases
+    build_tests_with_gcc
+    build tsan
     build_for_arm
 }
 
@@ -575,7 +587,7 @@ need_for_steps() {
             containers | site | alerts) sections+=("$step") ;;
             benchmarks) need_micromamba "$step" && sections+=(bench peers) ;;
             upgrades) sections+=(released) ;;
-            other-builds) sections+=(released site package roots arm64 armhf) ;;
+            other-builds) sections+=(sanitizers released site package roots arm64 armhf) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             pipeline-hosts) sections+=(clients roots provisioning) ;;
@@ -612,7 +624,7 @@ test_release() {
         say_error "the tests of a release start containers, which takes root: run them with sudo"
         exit 3
     fi
-    need_for_steps "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}" "${NAMED_STEPS[@]}"
+    need_for_steps "${RELEASE_STEPS[@]}"
     RESUME_FOLDER=$PWD/build/passed/$(hash_of_sources)
     PACKAGED=$RESUME_FOLDER/usr/bin/grapevine
     say "steps that have passed with these sources are not repeated; to repeat: rm -r build/passed"
@@ -623,12 +635,11 @@ test_release() {
         return
     fi
     SKIP_UNCHANGED=1
-    run_steps "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}"
-    run_steps "${NAMED_STEPS[@]}"
+    run_steps "${RELEASE_STEPS[@]}"
 }
 
 check_steps() {
-    local step known="${DEFAULT_STEPS[*]} ${CHECK_STEPS[*]} ${NAMED_STEPS[*]}"
+    local step known=${RELEASE_STEPS[*]}
     for step in "$@"; do
         [[ " $known " == *" $step "* ]] ||
             usage_error "no test step '$step'; give only checks, release first, or some of: $known"
