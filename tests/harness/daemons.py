@@ -1,6 +1,7 @@
 """What the system tests share: running grapevine, and the numbers of its exit codes."""
 
 import ctypes
+import errno
 import json
 import os
 import pathlib
@@ -167,6 +168,17 @@ def taken_port(kind=socket.SOCK_DGRAM):
 
 
 def free_port(kind=socket.SOCK_DGRAM, host="127.0.0.1"):
-    with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, kind) as probe:
-        probe.bind((host, 0))
-        return probe.getsockname()[1]
+    """A port for UDP is free for TCP too, because a daemon listens there for feeds and copies."""
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    while True:
+        # TCP chooses, since the closed connections of other tests can hold thousands of ports.
+        with socket.socket(family, socket.SOCK_STREAM) as tcp, socket.socket(family, kind) as other:
+            tcp.bind((host, 0))
+            port = tcp.getsockname()[1]
+            try:
+                if kind != socket.SOCK_STREAM:
+                    other.bind((host, port))
+                return port
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
