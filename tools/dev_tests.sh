@@ -300,6 +300,7 @@ test_daemons() {
     use_program
     # The tests look for these two beside the program.
     [[ -z $PACKAGED ]] || cp build/dev/{grapevine-maelstrom,example_rumor} "${PACKAGED%/*}"
+    [[ -z $PACKAGED ]] || export GRAPEVINE_SYMBOLS=$RESUME_FOLDER/symbols
     if ((EUID == 0)); then
         run_pytest -n "$1" --dist loadgroup -m "$2"
     else
@@ -546,6 +547,7 @@ step_packages() {
     PACKAGE_WORDS=$(dpkg --print-architecture) step_package
     deb=$(grep '^/.*\.deb$' "build/log/$STEP.txt")
     run_logged dpkg-deb --extract "$deb" "$RESUME_FOLDER"
+    run_logged cp "$(grep '^/.*-linux-.*\.debug$' "build/log/$STEP.txt")" "$RESUME_FOLDER/symbols"
 }
 
 # The Go of Debian 12 is too old for consul-template.

@@ -26,7 +26,8 @@ class Diagnostics(ChecksTest):
         line = self.crash(signal.SIGSEGV)
         self.assertRegex(line, r"^\d{4}-\S{18}Z error crash: grapevine \d.* with SIGSEGV")
         addresses = [word for word in line.split() if word.startswith("0x")]
-        names = subprocess.check_output(["addr2line", "-Cfip", "-e", BINARY, *addresses], text=True)
+        symbols = os.environ.get("GRAPEVINE_SYMBOLS", BINARY)
+        names = subprocess.check_output(["addr2line", "-Cfipe", symbols, *addresses], text=True)
         self.assertIn("run_agent", names)
 
     def test_a_crash_keeps_the_format_of_the_log(self) -> None:
