@@ -23,7 +23,9 @@ CONFIG = "/etc/grapevine/grapevine.toml"
 INSTALL = "apt install -y /srv/grapevine_*.deb"
 PID = "systemctl show --value -p MainPID grapevine"
 IDENTITY = "grapevine members --wide | awk '/here/ {print $NF}'"
-LEFTOVERS = "find /etc /usr /var/lib /opt -name '*grapevine*' | sort"
+# Without the drop-in for the boot id, which machines.py gives to each machine.
+OURS = "-name '*grapevine*' ! -path /usr/local/lib/systemd/system/grapevine.service.d"
+LEFTOVERS = f"find /etc /usr /var/lib /opt {OURS} | sort"
 RELEASES_WITH_A_CONFFILE = {"0.2.0": "3e04c9e", "0.3.0": "8ca5e595", "0.4.0": "f5f77582"}
 EDIT = f"echo '# edited' >> {CONFIG}; chown root:grapevine {CONFIG}; chmod 640 {CONFIG}"
 CONFIG_STATE = f"stat -c '%N %U %G %a' {CONFIG} && sha256sum {CONFIG} || true"
@@ -96,7 +98,7 @@ def check_removal(machine: Machine, install: str, remove: str, purge: str) -> No
     identity = machine.run(IDENTITY)
     machine.run(remove)
     machine.shows("a removal stops it, and leaves nothing in /usr",
-                  f"{PID}; find /usr -name '*grapevine*'; tail -n 1 {CONFIG}", "0 # edited")
+                  f"{PID}; find /usr {OURS}; tail -n 1 {CONFIG}", "0 # edited")
     machine.run(install)
     machine.shows("installed again, it is the same member", IDENTITY, identity)
     machine.run(purge)
