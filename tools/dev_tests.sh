@@ -5,9 +5,8 @@
 DEFAULT_STEPS=(layers build unit web system clients simulated)
 CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan lint
     heavy year mutations)
-# All steps, in the order of `./dev test release`. It begins with those that can fail when they lack
-# processor time, so that only the computing steps run beside them. The side steps mostly wait for
-# hosts and other products, and run beside those of the libraries.
+# All steps, in the order of `./dev test release`. The side steps mostly wait for hosts and other
+# products. They begin after the system tests, which fill the processors by themselves.
 RELEASE_STEPS=(layers format workflows build unit web system clients scenarios calls consul-clients
     grpc-clients deploys frameworks site benchmarks
     libraries old-programs mono lint-libraries sanitizers fuzz asan
@@ -16,7 +15,7 @@ RELEASE_STEPS=(layers format workflows build unit web system clients scenarios c
     seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
 SIDE_STEPS='setup provisioning platforms install containers pipeline pipeline-hosts alerts'
 SIDE_STEPS+=' endurance'
-SIDE_BEGINS_WITH=libraries
+SIDE_BEGINS_WITH=calls
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' sanitizers lint other-builds'
