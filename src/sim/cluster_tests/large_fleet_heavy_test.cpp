@@ -56,8 +56,16 @@ public:
     }
 
     void put(HostIndex host, const std::string& name) {
-        daemon(host).services().put({.name = name, .port = 80}, {},
-                                    [](const auto& done) { EXPECT_TRUE(done); });
+        ++unanswered_;
+        daemon(host).services().put({.name = name, .port = 80}, {}, [this](const auto& done) {
+            EXPECT_TRUE(done);
+            --unanswered_;
+        });
+    }
+    /// An answer can come later than the instance has spread. A deletion or the end of the daemon
+    /// would then refuse the registration.
+    void await_answers() {
+        EXPECT_TRUE(world_.run_until([this] { return unanswered_ == 0; }, 1s));
     }
     /// Eight hosts at a time, and `web` last.
     void register_all(HostIndex others) {
@@ -111,6 +119,7 @@ private:
         return config;
     }
 
+    std::size_t unanswered_ = 0;  ///< Registrations without an answer.
     World world_;
     std::vector<Computer> computers_;
     std::vector<std::unique_ptr<KeeperDriver>> daemons_;
@@ -154,6 +163,7 @@ TEST(LargeFleet, only_a_registration_in_a_busy_group_waits) {
         world.run_for(1s);
         fleet.put(1, "busy");
         EXPECT_FALSE(spreads_at_once());
+        fleet.await_answers();
         fleet.daemon(1).services().erase("busy", 0, [](const auto&) {});
         EXPECT_TRUE(spreads_at_once());
         fleet.daemon(1).services().maintain("web", control::Maintenance{}, [](const auto&) {});
@@ -161,7 +171,7 @@ TEST(LargeFleet, only_a_registration_in_a_busy_group_waits) {
         world.run_for(5s);
         fleet.put(1, "calm");
         EXPECT_TRUE(spreads_at_once());
-        world.run_for(1s);  // Its answer can come later, and the end of the daemon would refuse it.
+        fleet.await_answers();
     });
 }
 
