@@ -122,15 +122,16 @@ bool Membership::merge_record(Instant now, MemberId from, Position position,
     const Claim held = claim_of(position);
     const Claim told{record->incarnation, record->leaving ? Status::left : Status::alive};
     const bool is_newer_record = outranks(*record, *members_[position].record);
-    if (told < held) {
+    const bool is_restart = members_[position].record->boot != record->boot;
+    if (told < held || (from == member && is_restart && !is_newer_record)) {
         // The sender does not know our newer state. A member that was declared dead receives this
-        // here, and refutes.
+        // here, and refutes. So does one that runs from an old copy of its disk, and has reached
+        // the very incarnation of a former boot: we would go on writing to that boot.
         ++counters_.dropped_old;
         tell(from, member);
     }
     if (told <= held && !is_newer_record) return false;
 
-    const bool is_restart = members_[position].record->boot != record->boot;
     if (told > held && !is_restart && !record->leaving) {
         if (is_held_dead(now, member)) return drop_input(counters_.dropped_held, false);
         cleared(now, member);

@@ -86,6 +86,18 @@ TEST(Membership, a_new_record_is_a_new_member_and_news) {
     EXPECT_TRUE(drain(view.membership).empty());
 }
 
+TEST(Membership, a_member_is_told_of_another_boot_that_outranks_it_at_the_same_incarnation) {
+    View view;
+    view.record(3, record_of(MemberId(2), 5, 99));
+    drain(view.membership);
+
+    EXPECT_FALSE(view.record(2, record_of(MemberId(2), 5)));
+    const auto told = only<Membership::Tell>(drain(view.membership));
+    ASSERT_EQ(told.size(), 1U);
+    EXPECT_EQ(told[0].to, MemberId(2));
+    EXPECT_EQ(told[0].member, MemberId(2));
+}
+
 TEST(Membership, a_higher_incarnation_wins_and_a_lower_one_is_told_the_newer) {
     View view;
     EXPECT_TRUE(view.record(3, record_of(MemberId(2), 6)));
