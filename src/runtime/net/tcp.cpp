@@ -1,9 +1,11 @@
 #include "runtime/net/tcp.hpp"
 
+#include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <cerrno>
 #include <cstring>
+#include <linux/filter.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <tuple>
@@ -116,8 +118,23 @@ void TcpListener::deliver(tcp::socket socket) {
     on_accepted_(std::move(socket), peer.value_or(Endpoint()));
 }
 
+// Between our last `accept` and `close`, the kernel would complete further connections and then
+// reset them, and their clients could not know what became of their requests. TCP has no call that
+// only ends listening, so a filter drops each SYN. The client repeats it after a second.
+void TcpListener::ignore_new_connections() {
+    constexpr unsigned kTcpFlagsOffset = 13;
+    std::array<sock_filter, 4> steps{{BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kTcpFlagsOffset),
+                                      BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 0, 1),
+                                      BPF_STMT(BPF_RET | BPF_K, 0),
+                                      BPF_STMT(BPF_RET | BPF_K, ~0U)}};
+    const sock_fprog filter{.len = steps.size(), .filter = steps.data()};
+    // If the kernel refuses the filter, we still close the listener, and only that gap remains.
+    ::setsockopt(descriptor(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
+}
+
 void TcpListener::accept_rest_and_close() {
     if (!is_open()) return;
+    ignore_new_connections();
     accept_backlog(acceptor_, [this](tcp::socket socket) { deliver(std::move(socket)); });
     close();
     is_delivering_ = true;  // Asio may have accepted a connection whose completion has not run yet.

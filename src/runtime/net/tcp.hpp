@@ -68,6 +68,7 @@ private:
     boost::system::error_code open(const Endpoint& bind, bool may_come_later);
     void accept();
     void deliver(boost::asio::ip::tcp::socket socket);
+    void ignore_new_connections();
 
     Loop& loop_;
     Accepted on_accepted_;
