@@ -7,14 +7,15 @@ CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan
     heavy year mutations)
 # All steps, in the order of `./dev test release`. The side steps mostly wait for hosts and other
 # products. They begin after the system tests, which fill the processors by themselves.
-RELEASE_STEPS=(layers format workflows build unit web system clients scenarios calls consul-clients
-    grpc-clients deploys frameworks site benchmarks
+# They also follow `site`, after which build/release/grapevine is linked again.
+RELEASE_STEPS=(layers format workflows build unit web system clients scenarios site
+    calls consul-clients grpc-clients frameworks benchmarks
     libraries old-programs mono lint-libraries sanitizers fuzz asan
-    setup provisioning platforms install containers pipeline pipeline-hosts alerts endurance
+    setup provisioning platforms install deploys containers pipeline pipeline-hosts alerts endurance
     other-builds upgrades unit-gcc tsan arm
     seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
-SIDE_STEPS='setup provisioning platforms install containers pipeline pipeline-hosts alerts'
-SIDE_STEPS+=' endurance'
+SIDE_STEPS='setup provisioning platforms install deploys containers pipeline pipeline-hosts'
+SIDE_STEPS+=' alerts endurance'
 SIDE_BEGINS_WITH=calls
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
