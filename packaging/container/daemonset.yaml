@@ -45,7 +45,7 @@ spec:
       initContainers:
         # Kubernetes creates a hostPath for root, and does not apply fsGroup to it.
         - name: own-state
-          image: localhost/grapevine:0.7.0
+          image: localhost/grapevine:0.8.0
           command:
             - sh
             - -ec
@@ -63,7 +63,7 @@ spec:
             - {name: socket, mountPath: /run/grapevine}
       containers:
         - name: grapevine
-          image: localhost/grapevine:0.7.0
+          image: localhost/grapevine:0.8.0
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}

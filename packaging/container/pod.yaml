@@ -33,7 +33,7 @@ spec:
   containers:
     # Replace this with your application. It needs nothing of Grapevine.
     - name: web
-      image: localhost/grapevine:0.7.0
+      image: localhost/grapevine:0.8.0
       command: [sh, -c, "trap exit TERM; busybox httpd -f -p 8080 -h /usr/share/grapevine & wait"]
       # Kubernetes stops both containers at once. Keep serving while the other one drains.
       lifecycle:
@@ -45,7 +45,7 @@ spec:
         capabilities: {drop: [ALL]}
         seccompProfile: {type: RuntimeDefault}
     - name: register
-      image: localhost/grapevine:0.7.0
+      image: localhost/grapevine:0.8.0
       # Each replica on a node needs its own id.
       args: [service, run, web, "--id=web-$(POD_IP)", "--address=$(POD_IP)", --port=8080, --tcp,
              "--", busybox, sleep, inf]
