@@ -49,6 +49,35 @@ def _python(folder: pathlib.Path) -> Iterator[str]:
                        if getattr(value, "__module__", "") == path and not name.startswith("_")]
             for name in getattr(module, "__all__", defined):
                 yield from _python_value(f"{path}.{name}", getattr(module, name))
+    for file in sorted((folder / "grapevine" / "adapters").glob("[!_]*.py")):
+        yield from _python_declared(f"grapevine.adapters.{file.stem}",
+                                    ast.parse(file.read_text()).body)
+
+
+def _python_declared(scope: str, body: list[ast.stmt]) -> Iterator[str]:
+    """Reads an adapter without an import, which would need its framework."""
+    for node in body:
+        if isinstance(node, ast.ClassDef) and _is_public_in_python(node.name):
+            yield f"{scope}.{node.name}"
+            yield from _python_declared(f"{scope}.{node.name}", node.body)
+        elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            if node.name == "__init__":
+                yield from _python_calls(scope, _python_stub(node))
+            elif _is_public_in_python(node.name):
+                yield from _python_value(f"{scope}.{node.name}", _python_stub(node))
+
+
+def _python_stub(node: ast.FunctionDef | ast.AsyncFunctionDef) -> Any:
+    """A function with the parameters of `node`, but without their types and default values."""
+    for each in ast.walk(node.args):
+        if isinstance(each, ast.arg):
+            each.annotation = None
+    node.args.defaults = [ast.Constant(None) for _ in node.args.defaults]
+    node.args.kw_defaults = [each and ast.Constant(None) for each in node.args.kw_defaults]
+    keyword = "async def" if isinstance(node, ast.AsyncFunctionDef) else "def"
+    names: dict[str, Any] = {}
+    exec(f"{keyword} stub({ast.unparse(node.args)}): pass", names)
+    return names["stub"]
 
 
 def _python_value(name: str, value: Any) -> Iterator[str]:
@@ -264,7 +293,11 @@ def _go_signature(text: str) -> str:
 # -- Java --
 
 def _java(folder: pathlib.Path) -> Iterator[str]:
-    sources = folder / "src" / "main" / "java"
+    for sources in (folder / "src/main/java", folder / "openfeature/src/main/java"):
+        yield from _java_sources(sources)
+
+
+def _java_sources(sources: pathlib.Path) -> Iterator[str]:
     for file in sorted(sources.rglob("*.java")):
         code = re.sub(r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|@\w+(?:\(.*?\))?""", "",
                       _code(file))

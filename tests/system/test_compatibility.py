@@ -215,8 +215,8 @@ class Comparison(unittest.TestCase):
 
     def test_there_is_something_to_compare_with(self):
         names = [release.name for release in RELEASES]
-        self.assertLessEqual({"eab10b4", "3e04c9e", "8ca5e595", "f5f77582", "144d9d72", "b5d7f553"},
-                             set(names))
+        self.assertLessEqual({"eab10b4", "3e04c9e", "8ca5e595", "f5f77582", "144d9d72", "b5d7f553",
+                              "4fff0c88"}, set(names))
         for entry in CORRECTIONS:
             self.assertIn(entry["release"], names, "corrections.toml names no such release")
 
