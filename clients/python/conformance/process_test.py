@@ -1,5 +1,6 @@
 """Programs that log, fork, get signals and end. library_test.py runs these tests."""
 
+import contextvars
 import logging
 import os
 import subprocess
@@ -7,6 +8,7 @@ import sys
 import tempfile
 import textwrap
 import threading
+import time
 import unittest
 from pathlib import Path
 from typing import Any
@@ -15,7 +17,9 @@ from unittest import mock
 import grapevine
 import grapevine.testing
 from grapevine._background_log import MESSAGES_MAX, BackgroundLog
+from grapevine._fork import start_thread
 from grapevine._publisher import BUFFER_BYTES_MAX
+from grapevine._waiting import Cancellation, Deadline, task_call
 
 DEADLINE_SECONDS = 60
 
@@ -144,6 +148,50 @@ class ProcessTest(unittest.TestCase):
         """
         self.assertEqual(self.run_program(program), "")
         self.assertEqual(self.published(), ["parent"])
+
+    def test_gevent_can_patch_after_the_fork_as_in_a_worker_of_gunicorn(self) -> None:
+        program = """
+            import os, warnings, grapevine
+            client = grapevine.Client()
+            publisher = client.publisher()
+            grapevine.Client().register("master", 1)
+            if child := os.fork():
+                raise SystemExit(os.waitpid(child, 0)[1] != 0)
+            warnings.filterwarnings("ignore", "Monkey-patching ssl")
+            from gevent import joinall, monkey, sleep, spawn
+            monkey.patch_all()
+            def request():
+                publisher.publish("t", "worker")
+                assert client.lookup("master").wait()
+                publisher.flush()
+            joinall([spawn(request) for _ in range(8)], raise_error=True)
+            # The thread that watches the master has begun before the patch, and ends after it.
+            grapevine._fork.parents_instances.clear()
+            sleep(1)
+        """
+        self.assertEqual(self.run_program(program), "")
+        self.assertEqual(self.published(), ["worker"] * 8)
+
+    def test_a_thread_of_the_library_does_not_inherit_the_deadline_of_a_call(self) -> None:
+        class InheritingThread(threading.Thread):
+            """As every thread of free-threaded Python."""
+
+            def start(self) -> None:
+                self._inherited = contextvars.copy_context()
+                super().start()
+
+            def run(self) -> None:
+                self._inherited.run(super().run)
+
+        left: list[float] = []
+
+        def call() -> None:
+            task_call.set((time.monotonic() - 2 * DEADLINE_SECONDS, Cancellation()))
+            start_thread("", lambda: left.append(Deadline.of_call(DEADLINE_SECONDS).left())).join()
+
+        with mock.patch("threading.Thread", InheritingThread):
+            contextvars.copy_context().run(call)
+        self.assertGreater(left[0], 0)
 
     def test_try_publish_refuses_what_does_not_fit(self) -> None:
         publisher = self.client.publisher()

@@ -5,6 +5,9 @@ that is meant for another process. If it only kept one open, the daemon would no
 the parent. So the child closes its copies of all sockets, and every client replaces its locks.
 
 The child connects when it first needs the daemon, because most children never do.
+
+gunicorn lets gevent patch `threading` after the fork. Locks from before that do not exclude one
+greenlet from another, so the child replaces them again if the library has no thread there yet.
 """
 
 import contextvars
@@ -31,6 +34,7 @@ _lock = threading.RLock()  # Held during a fork, so that the child knows all of 
 _sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
 _watchers: weakref.WeakSet[Inherited] = weakref.WeakSet()
 _process_id = os.getpid()
+_lock_factory: object = None  # What has made the locks of a child, until it starts a thread.
 parents_instances: dict[str, int] = {}  # The processes that have them, by service.
 
 
@@ -43,7 +47,8 @@ _thread_process_id = contextvars.ContextVar[int]("thread_process_id", default=0)
 
 def start_thread(name: str, work: Callable[[], object]) -> threading.Thread:
     """Starts a thread that works only for this process."""
-    process_id = os.getpid()
+    global _lock_factory
+    process_id, _lock_factory = os.getpid(), None
 
     def run() -> None:
         _thread_process_id.set(process_id)
@@ -54,7 +59,8 @@ def start_thread(name: str, work: Callable[[], object]) -> threading.Thread:
             # The fork has removed the thread from Python's list, and its end would print an error.
             threading.current_thread()
 
-    thread = threading.Thread(target=run, name=name, daemon=True)
+    # Where threads inherit context variables, this one would keep the deadline of its caller.
+    thread = threading.Thread(target=contextvars.Context().run, args=[run], name=name, daemon=True)
     thread.start()
     return thread
 
@@ -80,11 +86,11 @@ def watch_forks(watcher: Inherited) -> None:
 
 def check_for_fork() -> None:
     """Clients also call this before they act, because a fork in C code runs no Python hooks."""
-    global _process_id
-    if _process_id == os.getpid():
+    global _process_id, _lock_factory
+    if _process_id == os.getpid() and (not _lock_factory or _lock_factory is threading.Lock):
         return
     with _lock:
-        if _process_id == os.getpid():
+        if _process_id == os.getpid() and _lock_factory in (None, threading.Lock):
             return
         for each in _sockets:
             # `close` would keep the descriptor open for a response that is being read.
@@ -92,7 +98,7 @@ def check_for_fork() -> None:
                 os.close(each.detach())
         for watcher in _watchers:
             watcher.reset_after_fork()
-        _process_id = os.getpid()
+        _process_id, _lock_factory = os.getpid(), threading.Lock
 
 
 def _after_fork_in_child() -> None:

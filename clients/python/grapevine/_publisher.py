@@ -2,7 +2,9 @@
 
 import atexit
 import collections
-import multiprocessing.util
+import functools
+import os
+import sys
 import threading
 import time
 import weakref
@@ -282,7 +284,7 @@ def _flush_at_exit() -> None:
 
 def _flush_in_child() -> None:
     """The parent may wait for its child within a request, so the child outwaits only a restart."""
-    if not multiprocessing.parent_process():
+    if not sys.modules["multiprocessing"].parent_process():
         return
     for each in _living():
         try:
@@ -296,8 +298,25 @@ def _flush_in_child() -> None:
 
 def _register_finalizer(_: object = None) -> None:
     """A child of multiprocessing runs no `atexit`, and drops the finalizers of its parent."""
-    multiprocessing.util.Finalize(None, _flush_in_child, exitpriority=0)
+    sys.modules["multiprocessing.util"].Finalize(None, _flush_in_child, exitpriority=0)
 
 
-_register_finalizer()
-multiprocessing.util.register_after_fork(Publisher, _register_finalizer)
+@functools.cache
+def _register_once() -> None:
+    _register_finalizer()
+    sys.modules["multiprocessing.util"].register_after_fork(Publisher, _register_finalizer)
+
+
+def _watch_multiprocessing() -> None:
+    """Never imports the module, which every child of multiprocessing has loaded already.
+
+    The import registers the exit handler that joins the workers. If the library imported it, the
+    later exit handlers of the program would run while its workers still serve.
+    """
+    if hasattr(sys.modules.get("multiprocessing.util"), "Finalize"):
+        _register_once()
+
+
+_watch_multiprocessing()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_watch_multiprocessing)
