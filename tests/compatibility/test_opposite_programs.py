@@ -34,12 +34,48 @@ async def main():
 asyncio.run(main())
 """
 
+# Each program is a file, because a child that multiprocessing spawns imports it again.
+SERVER_WITH_A_WORKER = """
+import atexit, multiprocessing, os, sys, time, grapevine, grapevine.aio
+def serve():
+    while not os.path.exists(os.environ["GRAPEVINE_STATE"] + "/ending"):
+        time.sleep(0.05)
+    with grapevine.Client() as client:
+        print(len(client.request("GET", "services/web")["instances"]), flush=True)
+if __name__ == "__main__":
+    client = grapevine.Client()
+    if sys.argv[2] == "atexit":
+        atexit.register(client.close)
+    client.register("web", 8080)
+    client.ready()
+    multiprocessing.get_context(sys.argv[1]).Process(target=serve).start()
+    # Python runs this finalizer just before it waits for the worker.
+    ending = os.environ["GRAPEVINE_STATE"] + "/ending"
+    multiprocessing.util.Finalize(None, os.mkdir, [ending], exitpriority=0)
+"""
+
+WORKER_THAT_PUBLISHES = """
+import grapevine, multiprocessing, sys
+publisher = grapevine.Client().publisher()
+def work():
+    publisher.publish("result", "done")
+if __name__ == "__main__":
+    events = grapevine.Client().subscribe("result")
+    multiprocessing.get_context(sys.argv[1]).Process(target=work).start()
+    print(next(events).text, flush=True)
+"""
+
 
 @pytest.fixture(scope="session")
 def library() -> Path:
     """With this scope it is installed before a test is isolated from the registries."""
     install(["python"])
     return BUILT / "python"
+
+
+@pytest.fixture(scope="session")
+def node_library() -> None:
+    install(["typescript"])
 
 
 @pytest.fixture
@@ -164,3 +200,73 @@ class TestStoppingTheLastInstance:
 
     def test_a_unit_waits_for_no_reader(self, world: World) -> None:
         assert self.stop(world)["is_wait_skipped"] is True
+
+
+@pytest.mark.usefixtures("library")
+@pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
+class TestAWorkerOfMultiprocessing:
+    def run(self, world: World, source: str, *arguments: str) -> str:
+        world.write("program.py", source)
+        return start(world, sys.executable, world.root / "program.py", *arguments).read()
+
+    @pytest.mark.parametrize("closer", ["atexit", "library"])
+    def test_its_server_is_listed_while_python_waits(self, world: World, method: str,
+                                                     closer: str) -> None:
+        assert self.run(world, SERVER_WITH_A_WORKER, method, closer) == "1"
+
+    def test_its_events_are_sent_before_it_ends(self, world: World, method: str) -> None:
+        assert self.run(world, WORKER_THAT_PUBLISHES, method) == "done"
+
+
+@pytest.mark.usefixtures("node_library")
+class TestArgumentsInPlainJavaScript:
+    def run(self, world: World, body: str) -> object:
+        """Returns the result of this body of a function."""
+        source = f"""import {{ Client }} from "grapevine-client";
+            const log = [], client = new Client({{ onError: (error) => log.push(error.message) }});
+            console.log(JSON.stringify(await (async () => {{ {body} }})()));"""
+        return json.loads(start(world, "env", "-C", BUILT / "typescript", "node",
+                                "--input-type=module", "-e", source).read())
+
+    @pytest.mark.parametrize("empty", ["{}", "[]", "new (class Signal {})()", "new Map()",
+                                       "new ArrayBuffer(0)"])
+    def test_an_empty_value_is_an_empty_payload(self, world: World, empty: str) -> None:
+        assert self.run(world, f"""
+            const events = await client.subscribe("t");
+            await client.serve("q", (query) => `got ${{query.text}}`);
+            await client.publish("t", {empty});
+            return [(await events.next()).value.text, (await client.put("k", {empty})).text,
+                    (await client.ask("q", {empty}, {{ timeoutMs: 30000 }})).answers[0].text];
+        """) == ["", "", "got "]
+
+    def test_content_is_not_replaced_by_an_empty_payload(self, world: World) -> None:
+        assert self.run(world, """
+            const calls = [true, 42, { id: 7 }, new Date(), new ArrayBuffer(1)].flatMap((value) =>
+                [client.put("k", value), client.publish("t", value), client.ask("q", value)]);
+            return (await Promise.allSettled(calls)).map((each) => each.reason?.name);
+        """) == ["TypeError"] * 15
+
+    @pytest.mark.parametrize("own", ["{ handlers: new Map([[1, 2]]) }", "{ id: 1n }",
+                                     "{ get self() { return this; } }", "new Map([[1, 2]])"])
+    def test_an_object_of_the_program_is_a_filter(self, world: World, own: str) -> None:
+        assert self.run(world, f"""
+            const events = await client.subscribe(Object.assign({own}, {{ topics: ["b"] }}));
+            for (const topic of "ab") await client.publish(topic);
+            return (await events.next()).value.topic;
+        """) == "b"
+
+    def test_a_filter_does_not_lose_its_topics(self, world: World) -> None:
+        assert self.run(world, """
+            const calls = [{ topic: "a" }, { topics: new Set("a") }, new Set("a")].map((what) =>
+                client.subscribe(what));
+            return (await Promise.allSettled(calls)).map((each) => each.reason?.name);
+        """) == ["TypeError"] * 3
+
+    @pytest.mark.parametrize("result", ["true", "42", "({ ok: true })"])
+    def test_a_handler_that_returns_no_payload_answers_and_is_logged(self, world: World,
+                                                                     result: str) -> None:
+        assert self.run(world, f"""
+            await client.serve("q", () => {result});
+            const {{ answers }} = await client.ask("q", "", {{ timeoutMs: 30000 }});
+            return [answers.map((each) => each.text), log.map((line) => line.split(":")[0])];
+        """) == [[""], ["the query 'q' gets an empty answer"]]

@@ -12,7 +12,8 @@ async function contentThatWouldBeLostIsATypeError(): Promise<void> {
   await client.put("k", "old");
   const buffer = new ArrayBuffer(1);
   const views = [new DataView(buffer), Float32Array.of(0.5)];
-  for (const data of [true, 42, null, { id: 7 }, ["a"], [256], buffer, ...views] as never[]) {
+  const objects = [{ id: 7 }, new Date(), new Map([[1, 2]]), new URL("http://a/"), new Error("a")];
+  for (const data of [true, 42, null, ["a"], [256], buffer, ...objects, ...views] as never[]) {
     await assert.rejects(client.put("k", data), saysWhatToPass);
     await assert.rejects(client.publish("t", data), saysWhatToPass);
     await assert.rejects(client.publisher().publish("t", data), saysWhatToPass);
@@ -35,7 +36,8 @@ async function contentThatWouldBeLostIsATypeError(): Promise<void> {
 
 async function otherFormsOfBytesStayValid(): Promise<void> {
   await using events = await client.subscribe("bytes");
-  for (const data of [[65], Uint16Array.of(65), runInNewContext("Uint8Array.of(65)")] as never[]) {
+  const foreign: unknown = runInNewContext("Uint8Array.of(65)");
+  for (const data of [[65], { 0: 65, length: 1 }, Uint16Array.of(65), foreign] as never[]) {
     await client.publish("bytes", data);
     assert.equal(((await events.next()).value as Event).text, "A");
   }

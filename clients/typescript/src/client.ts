@@ -99,7 +99,8 @@ export class Client extends Closable {
     what: string | readonly string[] | Filter = {},
     options?: AbortableOrIndex,
   ): Promise<Subscription> {
-    if (typeof options === "string") throw wrongType(options, "several topics in one array");
+    if (options && typeof options === "string")
+      throw wrongType(options, "several topics in one array");
     return this.#session.add(new Subscription(this.#session, toFilter(what)), options?.signal);
   }
 

@@ -31,13 +31,28 @@ export class Handler extends Part {
     this.#running++;
     try {
       const answer = await this.answer({ sender: query.from.name, ...readPayload(query) });
-      const body = { payload_base64: toBase64(answer) };
+      const body = { payload_base64: this.#encode(query, answer) };
       await this.session.http.request("POST", `queries/${query.id}/answer`, body).catch((error) => {
         // 404: another application was faster, or nobody waits.
         if (!(error instanceof Refused && error.status === 404)) throw error;
       });
     } finally {
       this.#running--;
+    }
+  }
+
+  /**
+   * A handler in plain JavaScript often returns the result of its work, such as `true`. Its host must
+   * not count as silent for that. A handler that returns nothing or an array gives no answer.
+   */
+  #encode(query: WireQuery, answer: Data): string {
+    try {
+      return toBase64(answer);
+    } catch (cause) {
+      if (answer === undefined || answer === null || Array.isArray(answer)) throw cause;
+      const message = `the query '${query.name}' gets an empty answer: ${toError(cause).message}`;
+      this.session.onError(new Error(message, { cause }));
+      return "";
     }
   }
 }

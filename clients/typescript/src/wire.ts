@@ -1,5 +1,5 @@
 // The daemon's JSON, where it differs from what applications get.
-import { checkBytes, wrongData } from "./arguments.js";
+import { checkBytes, isEmpty, wrongData } from "./arguments.js";
 import type {
   Check,
   Data,
@@ -54,7 +54,8 @@ export function joinBytes(pieces: Uint8Array[]): Uint8Array {
 }
 
 export function toBase64(data: Data): string {
-  if (typeof data !== "string" && !ArrayBuffer.isView(data)) throw wrongData(data);
+  if (typeof data !== "string" && !ArrayBuffer.isView(data) && !isEmpty(data))
+    throw wrongData(data);
   const bytes = typeof data === "string" ? encoder.encode(data) : checkBytes(data);
   let letters = "";
   // In pieces, because a call takes a limited number of arguments.
