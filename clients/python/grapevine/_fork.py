@@ -125,6 +125,8 @@ def _warn_if_orphaned(parent_id: int) -> None:
                     "last fork",
                     name,
                 )
+    # A patch of gevent changes the id of this thread, whose end would then print an error.
+    threading.current_thread()
 
 
 def _has_ended(process_id: int, parent_id: int) -> bool:
