@@ -127,6 +127,66 @@ def test_only_a_setting_that_needs_it_restarts_the_daemon(site: Pair) -> None:
     beta.run(f"systemctl stop grapevine; {apply}; systemctl is-active grapevine")
 
 
+def apply_with_cookbook(machine: Machine, edit: str) -> str:
+    """The command that does what the recipe does around its template, which `edit` replaces."""
+    shutil.copy(COOKBOOK / "libraries/command.rb", machine.root / "srv")
+    ruby = (f"restore = GrapevineCommand.remember('{CONFIG}'); system(ARGV[0], exception: true); "
+            "GrapevineCommand.apply_configuration(restore)")
+    return shlex.join(["ruby", "-r", "/srv/command.rb", "-e", ruby, edit])
+
+
+def test_a_refused_setting_is_taken_back_without_a_restart(site: Pair) -> None:
+    alpha, beta = site
+    play(beta)
+    state = (f"{PID}; sha256sum {CONFIG}; stat -c '%U %a' {CONFIG}; ls /etc/grapevine; "
+             "grapevine info --json | grep -Eo '(reload|overlay)_failed' || true")
+    before = beta.run(state)
+    # The daemon refuses the first table as a change of its overlay, and cannot start the second.
+    other = f"[overlay.other]\nkeys = ['{OTHER_KEY}']\nbind = '127.0.0.1:%d'\n"
+    for reason, edit in (("eth9", f"echo \"bind = 'eth9:9471'\" >> {CONFIG}"),
+                         ("9471", f"printf %s {shlex.quote(other % 9471)} >> {CONFIG}")):
+        beta.refuses("the cookbook gives the reason", apply_with_cookbook(beta, edit), reason)
+        check(beta.run(state) == before, "it leaves the file and the daemon as they were")
+    for claim in ("the role gives the reason", "also in the next run"):
+        check_fails(claim, "eth9", beta, labels={"rack": "refused"},
+                    settings="[dns]\nbind = '127.0.0.1:8602'\noverlay = 'prod'\n" +
+                    other.replace("127.0.0.1", "eth9") % 9472)
+        check(beta.run(state) == before, "it leaves the file and the daemon as they were")
+    alpha.shows("the host is a member, without the label of the refused file",
+                "grapevine members --status alive | grep beta | grep -vc refused", "1")
+
+
+def test_a_bad_service_file_does_not_stop_a_change_of_settings(site: Pair) -> None:
+    _, beta = site
+    spoil = "echo 'prot = 1' > /etc/grapevine/services.d/shop.toml"
+    pid = beta.run(f"{spoil}; {PID}")
+    beta.run(apply_with_cookbook(beta, f"sed -i '1i labels.row = \"a\"' {CONFIG}"))
+    check_changes("the role sets a label, and removes the file", beta, labels={"row": "b"},
+                  services={"shop": ""})
+    check(beta.run(f"{spoil}; {PID}") == pid, "neither tool has restarted the daemon")
+    dns = "grapevine info --json | grep 127.0.0.1:"
+    edit = f"printf \"[dns]\\nbind = '127.0.0.1:8603'\" >> {CONFIG}"
+    beta.run(f"{apply_with_cookbook(beta, edit)}; {dns}8603")
+    check_changes("the role also restarts for dns.bind", beta, services={"shop": ""},
+                  settings="[dns]\nbind = '127.0.0.1:8604'\n")
+    beta.run(f"{dns}8604")
+
+
+def test_a_daemon_that_is_stopped_or_cannot_reload_is_restarted(site: Pair) -> None:
+    _, beta = site
+    beta.run("systemctl stop grapevine")
+    check_changes("the role starts a stopped daemon", beta)
+    # Before 0.3.0 the program has no such command.
+    old = beta.root / "usr/local/bin/grapevine"
+    old.write_text('#!/bin/sh\n[ "$1" != reload ] || set -- unknown\n'
+                   'exec /usr/bin/grapevine "$@"\n')
+    old.chmod(0o755)
+    pids = {beta.run(PID), beta.run(f"{apply_with_cookbook(beta, 'true')}; {PID}")}
+    check_changes("the role sets a label", beta, labels={"row": "c"})
+    old.unlink()
+    check(len(pids | {beta.run(PID)}) == 3, "both tools restart an old daemon")
+
+
 def test_a_missing_script_of_a_template_is_shown(site: Pair) -> None:
     _, beta = site
     warning = "/etc/grapevine/render.d/later.sh, which is missing"

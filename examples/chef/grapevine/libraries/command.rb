@@ -4,6 +4,12 @@ require 'open3'
 # The commands of the recipe. Chef's `execute` either shows its input or hides its errors. Here a
 # failure raises what the program has printed as its error, which contains no key or invitation.
 module GrapevineCommand
+  # The exit codes of `reload` if the command (2) or the daemon (4) is too old to have it, or if no
+  # daemon answers (3 and 5).
+  NO_RELOAD_CODES = [2, 3, 4, 5].freeze
+  # The conditions that a refused configuration leaves.
+  REFUSALS = %w[reload_failed overlay_failed].freeze
+
   module_function
 
   def run(*arguments, input: '')
@@ -19,13 +25,41 @@ module GrapevineCommand
     true
   end
 
-  # Restarts the daemon only if a reload fails, or cannot apply a setting such as dns.bind.
-  def apply_configuration
-    output, _, status = Open3.capture3('grapevine', 'reload', '--json')
-    return if status.success? && JSON.parse(output).fetch('keys_needing_restart').empty?
+  # Returns a function that puts the file back as it is now. The copy has keys, so it stays in memory.
+  def remember(path)
+    content = File.binread(path) if File.exist?(path)
+    -> { content ? File.binwrite(path, content) : File.delete(path) }
+  end
+
+  # Restarts the daemon only if none answers, or for a setting such as dns.bind. A restart with a
+  # refused file would take the host out of its overlay, so `restore` is called instead.
+  def apply_configuration(restore = nil)
+    output, reason, status = Open3.capture3('grapevine', 'reload', '--json')
+    unless NO_RELOAD_CODES.include?(status.exitstatus)
+      give_up(reason, restore) if !status.success? && (output.empty? || refused?)
+      return if JSON.parse(output).fetch('keys_needing_restart').empty?
+    end
 
     errors, status = Open3.capture2e('systemctl', 'restart', 'grapevine')
     raise "The daemon has not restarted:\n#{errors}" unless status.success?
+  end
+
+  # A reload also fails for a bad service file, which the recipe corrects later.
+  def refused?
+    output, _, status = Open3.capture3('grapevine', 'info', '--json')
+    !status.success? ||
+      JSON.parse(output).fetch('conditions').any? { |each| REFUSALS.include?(each['name']) }
+  end
+
+  # The daemon may have applied a part of the refused file, so it reads the previous one again.
+  def give_up(reason, restore)
+    message = "The daemon has refused the configuration:\n#{reason}"
+    raise message unless restore
+
+    restore.call
+    _, errors, status = Open3.capture3('grapevine', 'reload')
+    message += 'The previous file is back.'
+    raise status.success? ? message : "#{message} Its reload has failed too:\n#{errors}"
   end
 
   # Yields each warning, and returns whether the templates and handlers are valid.

@@ -31,7 +31,10 @@ dpkg_package 'grapevine' do
   action :upgrade
 end
 
-template '/etc/grapevine/grapevine.toml' do
+configuration = '/etc/grapevine/grapevine.toml'
+restore = nil
+
+template configuration do
   source 'grapevine.toml.erb'
   variables(settings: wanted['settings'], overlay: wanted['overlay'], key: overlay_key,
             seeds: wanted['seeds'].to_a, operators: wanted['operators'].to_a,
@@ -41,12 +44,16 @@ template '/etc/grapevine/grapevine.toml' do
   mode '0600'
   sensitive true
   backup false
-  verify { |path| is_preview || GrapevineCommand.check_configuration(path) }
+  # Chef verifies after the package has brought its file, and before it replaces that file.
+  verify do |path|
+    restore = GrapevineCommand.remember(configuration)
+    is_preview || GrapevineCommand.check_configuration(path)
+  end
   notifies :run, 'ruby_block[apply the configuration]', :immediately
 end
 
 ruby_block 'apply the configuration' do
-  block { GrapevineCommand.apply_configuration }
+  block { GrapevineCommand.apply_configuration(restore) }
   action :nothing
 end
 

@@ -35,6 +35,20 @@
   ansible.builtin.apt:
     deb: /var/cache/grapevine.deb
 
+- name: Look for the configuration
+  ansible.builtin.stat:
+    path: /etc/grapevine/grapevine.toml
+    get_checksum: false
+  register: grapevine_file
+
+# The file has keys, so its copy stays in memory.
+- name: Remember the configuration
+  ansible.builtin.slurp:
+    src: /etc/grapevine/grapevine.toml
+  register: grapevine_previous
+  when: grapevine_file.stat.exists
+  no_log: true
+
 - name: Configure the daemon
   block:
     - name: Write the configuration
@@ -62,7 +76,26 @@
   failed_when: false
   when: grapevine_configuration is changed
 
-# A reload cannot apply settings such as dns.bind.
+# A reload also fails for a bad service file, which is only corrected further down.
+- name: Ask why the reload has failed
+  ansible.builtin.command: grapevine info --json
+  register: grapevine_info
+  changed_when: false
+  failed_when: false
+  when: grapevine_reloading is not skipped and grapevine_reloading.rc not in [0, 2, 3, 4, 5]
+
+# A restart with a refused file would take the host out of its overlay.
+- name: Take a refused configuration back
+  ansible.builtin.include_tasks: restore.yml
+  when:
+    - grapevine_info is not skipped
+    - >-
+      grapevine_reloading.stdout == '' or grapevine_info.rc != 0 or
+      (grapevine_info.stdout | from_json).conditions | map(attribute='name') |
+      intersect(['reload_failed', 'overlay_failed']) | length > 0
+
+# A reload cannot apply settings such as dns.bind. Its exit code is 2 or 4 if the command or the
+# daemon is too old to have it, and 3 or 5 if no daemon answers.
 - name: Run the daemon with this configuration
   ansible.builtin.systemd:
     name: grapevine
@@ -70,7 +103,7 @@
     state: "{{ 'restarted' if grapevine_needs_restart | bool else 'started' }}"
   vars:
     grapevine_needs_restart: >-
-      {{ grapevine_reloading is not skipped and (grapevine_reloading.rc != 0 or
+      {{ grapevine_reloading is not skipped and (grapevine_reloading.rc in [2, 3, 4, 5] or
          (grapevine_reloading.stdout | from_json).keys_needing_restart | length > 0) }}
 
 - name: Ask whether the host is a member
