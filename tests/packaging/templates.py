@@ -27,3 +27,12 @@ def fetched(name: str, *packages: str) -> Path:
                   "--override-channels", "--channel", "conda-forge", *packages)
         (folder / "complete").touch()
     return folder
+
+
+def fetched_jar(group: str, name: str, version: str) -> Path:
+    jar = CHECKOUT / f"build/roots/jars/{name}-{version}.jar"
+    if not jar.exists():
+        output_of("mvn", "--batch-mode", "--quiet", f"-Dartifact={group}:{name}:{version}",
+                  f"-DoutputDirectory={jar.parent}",
+                  "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy")
+    return jar

@@ -20,7 +20,7 @@ from harness.processes import Processes
 from harness.waiting import eventually
 from machines import BOOT_ID, Machine, Machines, copy_libraries
 from package import CHECKOUT, output_of
-from templates import fetched, root_with_servers
+from templates import fetched, fetched_jar, root_with_servers
 
 pytestmark = pytest.mark.timeout(1800)
 
@@ -52,12 +52,18 @@ LOOKUPS = "tests/packaging/lookups.py"
 FIRST_HOST = "docs/guide/first-host.md"
 RELEASE_0_5_0 = "144d9d72"
 RELEASE_0_6_0 = "b5d7f553"
-OWN_NAME = """echo 'class Own { public static void main(String[] all) throws Exception {
-        System.out.println(java.net.InetAddress.getLocalHost().getHostAddress());
-    } }' > /srv/Own.java
-    java /srv/Own.java; hostname -i | cut -d ' ' -f 1
+RELEASE_0_7_0 = "4fff0c88"
+# Java, Hazelcast, C and Python. gethostbyname and getaddrinfo can differ in their order.
+OWN_ADDRESSES = """java -XX:TieredStopAtLevel=1 -cp /srv/hazelcast.jar:/srv OwnAddress
+    hostname -i | tr ' ' '\\n' | grep -v : | head -n 1
+    getent ahostsv4 $(hostname) | awk 'NR == 1 { print $1 }'
     python3 -c 'import socket as s; print(s.gethostbyname(s.gethostname()))
 print(s.getaddrinfo(s.gethostname(), 0, s.AF_INET)[0][4][0])'"""
+LINK_LOCAL = "169.254.86.53"
+DOCUMENTATION = "203.0.113.253"
+OUR_ADDRESSES = "ip -o -4 address | awk '/grapevine/ { print $2, $4 }'"
+UNIT = "cat /etc/systemd/system/grapevine-dns.service; systemctl show -p InvocationID grapevine-dns"
+OUTDATED = "grapevine info --json | grep -c dns_setup_outdated || true"
 ADVERTISED = "grapevine overlay show prod --json | jq -r '.advertise[]'"
 
 
@@ -169,31 +175,109 @@ def test_it_all_works_after_a_reboot(site: Site) -> None:
     check_all_works(site)
 
 
-def test_the_name_and_the_address_of_the_host_stay_its_own(site: Site) -> None:
+@pytest.fixture(scope="module")
+def site_with_java(site: Site) -> Site:
+    """alpha has Hazelcast, and its own name is not in /etc/hosts, as on many hosts of clouds."""
     alpha = site.machines["alpha"]
-    alpha.run("""apt-get install -y --no-install-recommends default-jdk-headless jq
-        echo 127.0.0.1 localhost > /etc/hosts; grapevine dns disable""")
-    before = alpha.run(f"{OWN_NAME}; {ADVERTISED}")
-    check(site.places["alpha"].address in before, "the host's name has its address", before)
-    alpha.run("grapevine dns enable")
-    alpha.shows("Java, Python and the daemon have the same address as before",
-                f"{OWN_NAME}; {ADVERTISED}", before)
-    alpha.shows("an interface that comes later is listed before ours",
-                """ip link add late up type veth
+    shutil.copy(fetched_jar("com.hazelcast", "hazelcast", "5.5.0"),
+                alpha.root / "srv/hazelcast.jar")
+    shutil.copy(CHECKOUT / "tests/packaging/OwnAddress.java", alpha.root / "srv")
+    alpha.run("apt-get install -y --no-install-recommends default-jdk-headless jq")
+    alpha.run("""cd /srv; javac -proc:none -cp hazelcast.jar OwnAddress.java
+        echo 127.0.0.1 localhost > /etc/hosts""")
+    return site
+
+
+def check_own_addresses(site: Site, when: str, hazelcast: str = "") -> None:
+    """Programs choose once, so the first result counts."""
+    own = site.places["alpha"].address
+    chosen = site.machines["alpha"].run(f"{OWN_ADDRESSES}; {ADVERTISED} | cut -d : -f 1").split()
+    check(chosen == [own, hazelcast or own, own, own, own, own, own],
+          f"Java, Hazelcast, C, Python and the daemon choose as expected {when}", chosen)
+
+
+def check_setup(site: Site, address: str, when: str) -> None:
+    alpha = site.machines["alpha"]
+    alpha.shows(f"names resolve {when}", FETCH, "hello")
+    alpha.shows(f"the bridge has {address}", OUR_ADDRESSES, f"br-grapevinedns {address}/32")
+    check_own_addresses(site, when, DOCUMENTATION if address == DOCUMENTATION else "")
+
+
+def follow_warning(machine: Machine, reason: str) -> str:
+    """Returns what the advised command prints."""
+    before = machine.run(UNIT)
+    said = machine.run("grapevine dns enable")
+    check(reason in said, f"it warns: {reason}", said)
+    check(machine.run(UNIT) == before, "and neither changes nor restarts the unit")
+    advice, = re.findall(r"warning: .*run: (.*)", said)
+    return machine.run(advice)
+
+
+def test_the_name_and_the_address_of_the_host_stay_its_own(site_with_java: Site) -> None:
+    site = site_with_java
+    site.machines["alpha"].run("grapevine dns disable")
+    check_own_addresses(site, "before --dns")
+    said = site.machines["alpha"].run("grapevine init prod --dns")
+    check("Hazelcast" not in said and "Consul" not in said, "it warns of no program", said)
+    check_setup(site, LINK_LOCAL, "after --dns")
+    site.reboot("alpha")
+    check_setup(site, LINK_LOCAL, "after a reboot")
+    site.machines["alpha"].shows("an interface that comes later is listed before ours",
+                                 """ip link add late up type veth
         ip address add 198.51.100.9/32 dev late; hostname -I | grep -o '[0-9.]* *$'
-        ip link delete late""", "203.0.113.253")
-    shutil.copy(fetched("consul", "consul") / "bin/consul", alpha.root / "srv")
-    alpha.shows("Consul still finds one private address",
-                """timeout 5 /srv/consul agent -data-dir /tmp/consul -dns-port -1 |
-                grep -m 1 -o 'Cluster Addr: [0-9.]*'""",
+        ip link delete late""", LINK_LOCAL)
+
+
+def test_the_address_stays_last_when_the_network_is_set_up_again(site_with_java: Site) -> None:
+    site, alpha = site_with_java, site_with_java.machines["alpha"]
+    # The route of the test shows when systemd-networkd has removed those that it does not know.
+    networkd = """mkdir -p /run/systemd/network; cd /run/systemd/network
+        ip link add managed up type veth peer managed0; ip link set managed0 up
+        printf '[Match]\\nName=managed\\n[Network]\\nLinkLocalAddressing=no\\n' > managed.network
+        for verb in start restart; do
+            systemctl $verb systemd-networkd
+            until networkctl list managed | grep -q ' configured'; do sleep 0.2; done
+            ip route add 198.51.100.0/24 dev managed; echo '#' >> managed.network; networkctl reload
+            while ip route | grep -q managed; do sleep 0.2; done
+        done; ip link delete managed"""
+    for when, event in (
+            ("after a reload and a restart of systemd-networkd", networkd),
+            ("after two restarts of systemd-resolved", """systemctl reset-failed
+                systemctl restart systemd-resolved; systemctl restart systemd-resolved"""),
+            ("after the bridge was down",
+             "ip link set br-grapevinedns down; ip link set br-grapevinedns up")):
+        alpha.run(event)
+        check_setup(site, LINK_LOCAL, when)
+        alpha.run(f"""python3 -c 'import socket as s; server = s.create_server(("{LINK_LOCAL}", 0))
+s.create_connection(server.getsockname(), 10); server.accept()'""")
+    alpha.run("systemctl stop systemd-networkd.socket systemd-networkd")
+
+
+def test_a_host_with_consul_gets_the_address_that_consul_skips(site_with_java: Site) -> None:
+    site, alpha = site_with_java, site_with_java.machines["alpha"]
+    start = ("timeout 20 consul agent -data-dir /tmp/consul -dns-port -1 "
+             "-hcl disable_update_check=true")
+    shutil.copy(fetched("consul", "consul") / "bin/consul", alpha.root / "usr/local/bin")
+    alpha.refuses("a Consul that comes later needs bind_addr", start, "Multiple private IPv4")
+    said = follow_warning(alpha, "does not start without bind_addr")
+    check("Hazelcast" in said and "/usr/local/bin/consul" in said, "it names the risk", said)
+    check_setup(site, DOCUMENTATION, "with Consul")
+    alpha.shows("Consul finds one private address",
+                f"{start} | grep -m 1 -o 'Cluster Addr: [0-9.]*'",
                 f"Cluster Addr: {site.places['alpha'].address}")
+    alpha.run("mv /usr/local/bin/consul /srv")
+    for sign in ("/usr/bin/consul", "/etc/systemd/system/consul.service", "/etc/consul.d"):
+        alpha.shows(f"{sign} counts as Consul too", f"""install /dev/null {sign}
+            grapevine dns setup 2>&1 > /dev/null | grep -c {sign} || true; rm {sign}""", "1")
+    follow_warning(alpha, "Hazelcast")
+    alpha.shows("without Consul it moves back", OUR_ADDRESSES, f"br-grapevinedns {LINK_LOCAL}/32")
 
 
 def test_dns_can_be_undone(site: Site) -> None:
     for name, machine in site.machines.items():
         machine.run("grapevine dns disable && grapevine dns disable")
-        left = machine.run(f"{STATE}; ls /sys/class/net")
-        check(not re.search(f"{OUR_FILES}|dns_address", left),
+        left = machine.run(f"{STATE}; ls /sys/class/net; cat /proc/net/fib_trie")
+        check(not re.search(f"{OUR_FILES}|dns_address|{LINK_LOCAL}|{DOCUMENTATION}", left),
               "nothing is left", left)
         check(machine.attempt(FETCH).returncode != 0, f"{name} finds no service")
         machine.shows(f"{name} resolves ordinary names", ORDINARY, ITS_ADDRESS)
@@ -327,9 +411,32 @@ def install_release(site: Site, release: str) -> None:
 
 
 @pytest.mark.timeout(5400)  # Its first run compiles that release.
-def test_0_6_0_ignores_the_new_interface_and_a_warning_leads_from_its_own(site: Site) -> None:
-    alpha = site.machines["alpha"]
-    alpha.run("apt-get install -y jq")
+def test_0_7_0_keeps_the_new_setup_and_its_own_moves_only_on_request(site_with_java: Site) -> None:
+    site, alpha = site_with_java, site_with_java.machines["alpha"]
+    before = alpha.run(UNIT)
+    install_release(site, RELEASE_0_7_0)
+    alpha.run("grapevine dns enable")
+    check(alpha.run(UNIT) == before, "0.7.0 neither changes nor restarts the unit")
+    check_setup(site, LINK_LOCAL, "after a downgrade")
+    alpha.shows("0.7.0 does not take it for the setup of 0.6.0", OUTDATED, "0")
+    alpha.run("grapevine dns disable; grapevine dns enable")
+    for machine in site.machines.values():
+        machine.run(INSTALL)
+    check_setup(site, DOCUMENTATION, "after the upgrade")
+    alpha.shows("the setup of 0.7.0 gets no condition", OUTDATED, "0")
+    changed = "grapevine dns enable --json 2> /dev/null | jq .is_changed"
+    check(alpha.run(changed) == "false", "a cookbook sees no change")
+    check(alpha.run(f"systemctl stop grapevine-dns; {changed}") == "true", "a fault is repaired")
+    alpha.shows("with the same address", OUR_ADDRESSES, f"br-grapevinedns {DOCUMENTATION}/32")
+    said = follow_warning(alpha, "Hazelcast")
+    check("Hazelcast" not in said, "the warning is gone", said)
+    check_setup(site, LINK_LOCAL, "after the move")
+
+
+@pytest.mark.timeout(5400)  # Its first run compiles that release.
+def test_0_6_0_ignores_the_new_interface_and_a_warning_leads_from_its_own(
+        site_with_java: Site) -> None:
+    site, alpha = site_with_java, site_with_java.machines["alpha"]
     before = alpha.run(ADVERTISED)
     install_release(site, RELEASE_0_6_0)
     alpha.shows("the old daemon advertises only the host's address", ADVERTISED, before)
@@ -339,7 +446,9 @@ def test_0_6_0_ignores_the_new_interface_and_a_warning_leads_from_its_own(site: 
     cure = "grapevine status | grep -c 'on that host: grapevine dns enable' || true"
     site.machines["beta"].shows("status names the cure", cure, "1")
     alpha.run("grapevine dns enable")
-    alpha.shows("the old address is gone", "ip address | grep -c 169.254 || true", "0")
+    alpha.shows("the address has moved to the bridge", OUR_ADDRESSES,
+                f"br-grapevinedns {LINK_LOCAL}/32")
+    check_own_addresses(site, "after the move")
     site.machines["beta"].shows("so is the warning", cure, "0")
     check_all_works(site)
 

@@ -94,7 +94,7 @@ ExecStart=sh -c 'ip link add name {bridge} index 32767 multicast off type bridge
 ExecStart=ip link add name {port} master {bridge} type veth peer name {port}0
 ExecStart=sh -ec 'for link in {port}0 {port} {bridge}; do \
     ip link set dev $$link addrgenmode none || true; ip link set dev $$link up; done'
-ExecStart=ip address add {address}/32 dev {bridge} scope site
+{add_address}
 ExecStart=resolvectl default-route {bridge} no
 ExecStart=resolvectl dnssec {bridge} no
 ExecStart=resolvectl dnsovertls {bridge} no
@@ -108,7 +108,7 @@ WantedBy=systemd-resolved.service
 )",
         fmt::arg("path", kResolvedUnit.path), fmt::arg("unit", kResolvedUnit.unit),
         fmt::arg("bridge", daemon::kResolverBridge), fmt::arg("port", daemon::kResolverPort),
-        fmt::arg("address", daemon::kResolverAddress),
+        fmt::arg("add_address", commands_to_add(choose_bridge_address())),
         fmt::arg("server", to_string(server.address)),
         fmt::arg("domains", fmt::join(server.domains, " ~")),
         fmt::arg("first", host_has(kResolvedDropIn.path)
@@ -260,7 +260,10 @@ struct DnsSetup : Command {
         for (const KnownResolver& known : kKnownResolvers) {
             const bool is_wanted =
                 resolver->empty() ? host_has(known.sign) : known.name == *resolver;
-            if (is_wanted) parts.push_back(GV_TRY(known.lines(server)).text);
+            if (!is_wanted) continue;
+            const ResolverLines lines = GV_TRY(known.lines(server));
+            console.err << address_warning(lines);
+            parts.push_back(lines.text);
         }
         if (parts.empty()) {
             console.err << "This host has none of these resolvers, and /etc/resolv.conf cannot "

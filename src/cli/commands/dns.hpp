@@ -1,6 +1,8 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -59,6 +61,24 @@ bool host_has(std::string_view path);
 Attempt<ResolverLines> lines_for_resolved(const NameServer& server);
 Attempt<ResolverLines> lines_for_dnsmasq(const NameServer& server);
 Attempt<ResolverLines> lines_for_unbound(const NameServer& server);
+
+// -- dns_address.cpp --
+
+/// The address of the bridge for systemd-resolved. Each one harms some programs, so the host
+/// decides (docs/internals/clients.md).
+enum class BridgeAddress : std::uint8_t {
+    link_local,     ///< Consul takes it for a second private address.
+    documentation,  ///< Hazelcast and OpenSearch take it for the host's address.
+};
+
+/// Empty for a file that makes no bridge, such as the unit of 0.6.0 and earlier.
+std::optional<BridgeAddress> bridge_address_in(std::string_view unit);
+/// An installed unit keeps its address, because running programs can be bound to it.
+BridgeAddress choose_bridge_address();
+/// The lines of the unit that give the bridge its address.
+std::string commands_to_add(BridgeAddress address);
+/// A line that names the programs which `lines` can harm on this host, and the cure. Can be empty.
+std::string address_warning(const ResolverLines& lines);
 
 // -- dns_host.cpp --
 

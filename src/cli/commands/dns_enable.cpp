@@ -10,7 +10,6 @@
 
 #include "cli/commands/dns.hpp"
 #include "cli/daemon_command.hpp"
-#include "daemon/host/resolver_link.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
 
@@ -113,7 +112,7 @@ ResolverLines updated_lines(const ResolverSetup& present, const ResolverLines& f
     const ResolverLines* old = lines_in(present, fresh.file);
     if (fresh.file.path != kResolvedUnit.path) return old != nullptr ? *old : fresh;
     // The unit of 0.6.0 and earlier has no bridge.
-    if (old != nullptr) return old->text.contains(daemon::kResolverBridge) ? *old : fresh;
+    if (old != nullptr) return bridge_address_in(old->text) ? *old : fresh;
     old = lines_in(present, kResolvedDropIn);
     return old != nullptr && has_added_settings(*old) ? *old : fresh;
 }
@@ -283,6 +282,7 @@ private:
                     ? fmt::format("move your own lines out of {}", lines.file.path)
                     : "install iproute2 and allow veth and bridge interfaces");
         }
+        console_.err << address_warning(lines);
         return {};
     }
 

@@ -11,8 +11,5 @@ inline constexpr std::string_view kResolverPort = "grapevine-dns";
 /// The bridge of that veth, which has the address. Its name has the form of Docker's networks, so
 /// that a daemon up to 0.6.0 does not advertise the address after a downgrade.
 inline constexpr std::string_view kResolverBridge = "br-grapevinedns";
-/// An address for documentation (RFC 5737). Programs that look for the host's private or public
-/// address, as Consul does, take it for neither. The C library would sort a link-local one first.
-inline constexpr std::string_view kResolverAddress = "203.0.113.253";
 
 }  // namespace grapevine::daemon
