@@ -108,11 +108,8 @@ class Service:
         self._failed_count += 1
 
     def is_current_at(self, daemon: Agent) -> bool:
-        answer = daemon.ask_overlay("GET", "/services")
-        if answer.status == 503:  # A new host has no copy of the services yet.
-            return False
         return [(each["instances"], each["available"])
-                for each in answer.json["services"]
+                for each in daemon.ask_overlay("GET", "/services").json["services"]
                 ] == [(self._count, self._count - self._failed_count)]
 
     def _register(self, number: int) -> None:

@@ -367,14 +367,9 @@ def add_newcomer(cluster: Cluster, services: int, size: Size) -> Member:
     """A host whose daemon starts now. Returns when it has settled."""
     host = cluster.add_host()
     cluster.wait_for_all()
-
-    def has_all() -> bool:
-        answer = host.ask_overlay("GET", "/services")
-        # A new host refuses lookups until it has its first copy of the services.
-        return answer.status != 503 and services == sum(
-            service["instances"] for service in answer.json["services"])
-
-    cluster.wait(has_all, "the new host has all services", often=0.5)
+    cluster.wait(lambda: sum(service["instances"] for service in
+                             host.get("/services")["services"]) == services,
+                 "the new host has all services", often=0.5)
     cluster.reactor.run(3 * size.seconds)
     return host
 
