@@ -269,6 +269,7 @@ void Follower::take_some_members(Instant now, Reading& reading) {
 }
 
 void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryPage>& page) {
+    if (number == kPoll) return handle_poll(now, page);
     Reading* const reading = reading_of(now, number, page.has_value());
     if (reading == nullptr) return;
     const std::uint64_t index = catalogue_.indexes().all;
@@ -289,6 +290,8 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
     if (reading_ && reading_->is_audit && reading_->has_repaired) ++repairs_;
     reading_.reset();
     follow_admission(now, last);
+    map_status_ = status_in(last);
+    next_poll_ = now + kRereadPause;
     // Otherwise the entries of hosts that have ended could pile up faster than audits remove them.
     constexpr Duration kBacklogPause = std::chrono::seconds(5);
     const bool has_backlog =
@@ -300,15 +303,34 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
                                        !may_have_missed_drains(catalogue_.host_table());
         }
         settling_->is_read = true;
-        settling_->is_synced = last.is_synced && !last.is_reloading;
+        settling_->is_synced = map_status_.is_synced;
         if (settling_->has_steady_view) next_reading_ = now + pause_between_readings(catalogue_);
     }
-    is_complete_ = is_complete_ || (last.is_complete && !last.is_reloading);
-    may_be_first_ = last.may_be_first;
-    const bool knows_all = !has_seeds_ || ((is_complete_ || may_be_first_) && !last.may_miss_seeds);
+    is_complete_ = is_complete_ || map_status_.is_complete;
+    const bool knows_all =
+        !has_seeds_ || ((is_complete_ || last.may_be_first) && !last.may_miss_seeds);
     if (knows_all && std::exchange(may_miss_services_, false) && is_settled_)
         outbox_.push(Turned{});
     is_loaded_ = true;
+}
+
+Follower::MapStatus Follower::status_in(const EntryPage& last) {
+    return {.is_synced = last.is_synced && !last.is_reloading,
+            .is_complete = last.is_complete && !last.is_reloading,
+            .may_be_first = last.may_be_first,
+            .may_miss_seeds = last.may_miss_seeds};
+}
+
+Instant Follower::poll_deadline() const {
+    const bool is_awaited =
+        (settling_ && settling_->has_steady_view) || !is_complete_ || may_miss_services_;
+    return is_awaited && is_loaded_ && !reading_ ? next_poll_ : kNever;
+}
+
+void Follower::handle_poll(Instant now, const Outcome<EntryPage>& page) {
+    next_poll_ = now + kRereadPause;
+    // The entries that came with the change may not have been reported yet, so it takes a reading.
+    if (page && !reading_ && status_in(*page) != map_status_) read_again();
 }
 
 void Follower::follow_admission(Instant now, const EntryPage& last) {
@@ -328,7 +350,7 @@ void Follower::follow_admission(Instant now, const EntryPage& last) {
 
 void Follower::follow_completeness(Instant now) {
     if (!is_loaded_) return;
-    const bool is_first = may_be_first_ && !expects_others_;
+    const bool is_first = map_status_.may_be_first && !expects_others_;
     // The first member stays complete when others join it.
     if (!has_seeds_ || (is_first && now >= started_at_ + Settling::kWaitMax)) is_complete_ = true;
     if ((!is_complete_ || may_miss_services_) && !reading_)
@@ -361,7 +383,12 @@ void Follower::advance(Instant now) {
         is_settled_ = true;
         outbox_.push(Turned{});
     }
-    if (now < next_reading_) return;
+    if (now < next_reading_) {
+        if (now < poll_deadline()) return;
+        next_poll_ = kNever;
+        // The prefix is followed by base64url, whose letters all sort before the tilde.
+        return outbox_.push(ReadEntries{kPoll, std::string(kPrefix) + '~'});
+    }
     const bool is_audit = !is_due_ && !settling_ && is_complete_ && !may_miss_services_;
     read(is_audit);
     if (!is_audit) return;
@@ -377,8 +404,8 @@ void Follower::advance(Instant now) {
 }
 
 Instant Follower::deadline() const {
-    return std::min(
-        {catalogue_.deadline(), next_reading_, settling_ ? settling_->deadline() : kNever});
+    return std::min({catalogue_.deadline(), next_reading_, poll_deadline(),
+                     settling_ ? settling_->deadline() : kNever});
 }
 
 }  // namespace grapevine::service

@@ -26,6 +26,9 @@ namespace grapevine::service {
 /// kAuditInterval. A reading replaces what the catalogue held, so no mistake lasts. An audit that
 /// finds a difference shows a bug, and is counted.
 ///
+/// No news reports that the map has caught up with those of other members. While readers wait for
+/// that, the follower polls it with an empty page, and reads everything when it has changed.
+///
 /// Signatures are checked here, at most once a value. All its work is done in short steps, so that
 /// it does not hold up the API, however many hosts there are. A machine (protocol/machine.hpp),
 /// without randomness.
@@ -123,6 +126,20 @@ private:
         MemberId next_host{};
     };
 
+    /// What a last page says about the map as a whole.
+    struct MapStatus {
+        bool is_synced = false;
+        bool is_complete = false;
+        bool may_be_first = false;
+        bool may_miss_seeds = false;
+        bool operator==(const MapStatus&) const = default;
+    };
+    /// The number in a ReadEntries that polls the MapStatus. Readings count from 1.
+    static constexpr std::uint64_t kPoll = 0;
+
+    static MapStatus status_in(const EntryPage& last);
+    [[nodiscard]] Instant poll_deadline() const;
+    void handle_poll(Instant now, const Outcome<EntryPage>& page);
     void read(bool is_audit);
     /// Null if the answer belongs to an earlier reading. A refusal ends the reading.
     Reading* reading_of(Instant now, std::uint64_t number, bool is_answered);
@@ -147,8 +164,9 @@ private:
     bool is_loaded_ = false;
     bool is_settled_ = false;
     bool is_partial_ = true;
-    bool is_complete_ = false;  ///< For good.
-    bool may_be_first_ = false;
+    bool is_complete_ = false;       ///< For good.
+    MapStatus map_status_;           ///< From the last reading.
+    Instant next_poll_ = kNever;     ///< kNever while a poll is under way.
     bool may_miss_services_ = true;  ///< Once it is false, it stays so.
     bool expects_others_ = false;
     bool has_seeds_ = false;
