@@ -5,6 +5,7 @@
 #include <boost/asio/ip/v6_only.hpp>
 #include <cerrno>
 #include <cstring>
+#include <limits>
 #include <linux/filter.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -120,15 +121,24 @@ void TcpListener::deliver(tcp::socket socket) {
 
 // Between our last `accept` and `close`, the kernel would complete further connections and then
 // reset them, and their clients could not know what became of their requests. TCP has no call that
-// only ends listening, so a filter drops each SYN. The client repeats it after a second.
+// only ends listening, so the socket is bound to an interface that does not exist. The kernel then
+// refuses new connections, and keeps those that it has completed.
 void TcpListener::ignore_new_connections() {
+    const int unused_index = std::numeric_limits<int>::max();
+    if (::setsockopt(descriptor(), SOL_SOCKET, SO_BINDTOIFINDEX, &unused_index,
+                     sizeof unused_index) == 0) {
+        return;
+    }
+    // Before Linux 5.7, that needs a capability, but a filter that drops each SYN needs none. The
+    // client repeats its SYN after a second. Current kernels allow the filter only to
+    // CAP_NET_ADMIN.
     constexpr unsigned kTcpFlagsOffset = 13;
     std::array<sock_filter, 4> steps{{BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kTcpFlagsOffset),
                                       BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 0, 1),
                                       BPF_STMT(BPF_RET | BPF_K, 0),
                                       BPF_STMT(BPF_RET | BPF_K, ~0U)}};
     const sock_fprog filter{.len = steps.size(), .filter = steps.data()};
-    // If the kernel refuses the filter, we still close the listener, and only that gap remains.
+    // If the kernel refuses both, we still close the listener, and only that gap remains.
     ::setsockopt(descriptor(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 

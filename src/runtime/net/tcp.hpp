@@ -55,7 +55,8 @@ public:
                                                        const Endpoint& bound, Accepted on_accepted);
 
     /// Stops listening, but `on_accepted` still gets the connections that clients have made. Call
-    /// `close` before that callback becomes invalid.
+    /// `close` before that callback becomes invalid. The socket never listens again, so use only
+    /// `close` for one that a SocketStore keeps for the next process.
     void accept_rest_and_close();
     void close();
     [[nodiscard]] int descriptor() { return acceptor_.native_handle(); }

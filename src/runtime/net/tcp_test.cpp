@@ -14,11 +14,13 @@ TEST(TcpListener, the_kernel_completes_no_connection_while_the_backlog_is_accept
     Loop loop;
     tcp::socket early(loop.context());
     const FileDescriptor late(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    tcp::socket served(loop.context());
     tcp::endpoint address;
     int accepted = 0;
-    const auto on_accepted = [&](tcp::socket, const Endpoint&) {
+    const auto on_accepted = [&](tcp::socket socket, const Endpoint&) {
         if (++accepted > 1) return;
-        // On loopback, this call performs the whole handshake unless the SYN is dropped.
+        served = std::move(socket);
+        // On loopback, this call performs the whole handshake if the kernel accepts the SYN.
         EXPECT_EQ(::connect(late.value(), address.data(), static_cast<socklen_t>(address.size())),
                   -1);
         EXPECT_EQ(errno, EINPROGRESS);
@@ -29,7 +31,11 @@ TEST(TcpListener, the_kernel_completes_no_connection_while_the_backlog_is_accept
     early.connect(address);
     listener->accept_rest_and_close();
     listener->close();
-    EXPECT_EQ(accepted, 1);
+    ASSERT_EQ(accepted, 1);
+
+    char byte = 'x';
+    served.send(boost::asio::buffer(&byte, 1));
+    EXPECT_EQ(early.receive(boost::asio::buffer(&byte, 1)), 1U) << "the early one still works";
 }
 
 }  // namespace
