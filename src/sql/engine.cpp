@@ -141,7 +141,11 @@ Refusal Session::explain(std::string_view message) const {
         return std::string(message.substr(start.size()));
     };
     const std::string own(kMemberColumn);
-    if (const auto name = rest_of("no such column: ")) {
+    if (auto name = rest_of("no such column: ")) {
+        // Newer versions of SQLite keep the double quotes of a name, and append their own advice.
+        if (const std::size_t end = name->rfind("\" - ");
+            name->starts_with('"') && end != name->npos)
+            name = name->substr(1, end - 1);
         if (*name == own) {
             return {Refusal::Code::invalid,
                     "label(key) and record(key) need the table members in FROM",

@@ -153,8 +153,6 @@ TEST(Hostile, limits_of_the_text_hold_and_one_more_is_refused) {
     };
     EXPECT_EQ(ask(nested(kSqlExpressionDepthMax)), "x|50");
     EXPECT_TRUE(is_refused(nested(kSqlExpressionDepthMax + 1), "Expression tree is too large"));
-    EXPECT_TRUE(is_refused("select " + std::string(500, '(') + "1" + std::string(500, ')'),
-                           "parser stack overflow"));
 
     std::string columns = "select 1";
     for (int count = 1; count < kSqlColumnsMax; ++count) columns += ",1";
@@ -177,11 +175,46 @@ TEST(Hostile, limits_of_the_text_hold_and_one_more_is_refused) {
     EXPECT_FALSE(engine.check(parameters + "+?", Limits()));
 }
 
+std::string repeated(std::string_view part, std::size_t count) {
+    std::string text;
+    while (count-- > 0) text += part;
+    return text;
+}
+
+// The parser of SQLite 3.40 refuses all of these. That of 3.46 nests as deep as the text allows.
+TEST(Hostile, the_deepest_nesting_is_answered_or_refused_within_the_other_limits) {
+    const auto deepest = [](std::string_view start, std::string_view open, std::string_view core,
+                            std::string_view close) {
+        const std::size_t depth =
+            (kSqlTextBytesMax - start.size() - core.size()) / (open.size() + close.size());
+        return fmt::format("{}{}{}{}", start, repeated(open, depth), core, repeated(close, depth));
+    };
+    const auto is_too_deep = [](const std::string& sql) {
+        return static_cast<bool>(is_refused(sql, "parser stack overflow"));
+    };
+    for (const std::string& sql : {deepest("select 1 x where ", "(", "1", ")"),
+                                   deepest("", "select * from (", "select 1 x", ")"),
+                                   deepest("", "with a as (", "select 1 x", ") select * from a")}) {
+        EXPECT_TRUE(is_too_deep(sql) || ask(sql) == "x|1") << sql << ": " << ask(sql);
+    }
+    for (const std::string& sql :
+         {deepest("select ", "abs(", "1", ")"), deepest("select ", "(select ", "1", ")")}) {
+        EXPECT_TRUE(is_too_deep(sql) || is_refused(sql, "Expression tree is too large")) << sql;
+    }
+    // SQLite merges these into one expression, which doubles with each level.
+    const std::string doubling =
+        deepest("", "select a+a a from (", "select length(name) a from members", ")");
+    EXPECT_TRUE(is_too_deep(doubling) || ask(doubling) == "! it needs more memory than 8 MiB")
+        << ask(doubling);
+}
+
 // -- What must not be reached --
 
 TEST(Hostile, nothing_but_select_is_allowed) {
     EXPECT_TRUE(is_refused("pragma temp_store", "PRAGMA is not allowed"));
-    EXPECT_TRUE(is_refused("select * from pragma_compile_options", "only SELECT"));
+    // The version of SQLite decides which of our two rules sees it first.
+    EXPECT_TRUE(is_refused("select * from pragma_compile_options", "only SELECT") ||
+                is_refused("select * from pragma_compile_options", "no table"));
     EXPECT_TRUE(is_refused("attach 'x.db' as x", "cannot be attached"));
     EXPECT_TRUE(is_refused("create table t(x)", "only SELECT"));
     EXPECT_TRUE(is_refused("create temp table t as select 1", "only SELECT"));
