@@ -1,6 +1,7 @@
 #include "cli/run.hpp"
 
 #include <gtest/gtest.h>
+#include <re2/re2.h>
 #include <sstream>
 
 #include "cli/json.hpp"
@@ -83,9 +84,6 @@ INSTANTIATE_TEST_SUITE_P(
                 "error: 'grapevine agent' has no flag --http-bnid\n  cure: did you mean "
                 "--http-bind?\n"},
         Mistake{{"publish"}, "error: topic is required\n  cure: see: grapevine publish --help\n"},
-        Mistake{{"demo", "--members", "21"},
-                "error: --members: Value 21 not in range 2 to 20\n  cure: see: grapevine demo "
-                "--help\n"},
         Mistake{{"help", "nothing-like-it"},
                 "error: 'grapevine nothing-like-it' is not a command\n  cure: see: grapevine "
                 "--help\n"},
@@ -103,6 +101,16 @@ INSTANTIATE_TEST_SUITE_P(
         Mistake{{"overlay", "change", "demo", "--retention-age", "5"},
                 "error: --retention-age: '5' has no unit\n  cure: write a number and ms, s, "
                 "m, h or d, such as 30s or 5m\n"}));
+
+// The words between the numbers depend on the version of CLI11.
+TEST(CommandLine, a_number_out_of_range_is_refused_with_flag_value_range_and_cure) {
+    const Ended outcome = grapevine({"demo", "--members", "21"});
+    EXPECT_EQ(outcome.code, 2);
+    EXPECT_TRUE(RE2::FullMatch(
+        outcome.err, R"(error: --members: \D*21\D+2\D+20.?\n  cure: see: grapevine demo --help\n)"))
+        << outcome.err;
+    EXPECT_EQ(outcome.out, "");
+}
 
 TEST(CommandLine, a_daemon_that_is_not_there_is_code_3) {
     // Port 1 of loopback: nobody listens there, and nobody but root could.

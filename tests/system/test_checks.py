@@ -28,6 +28,8 @@ class LikeCurl(ChecksTest):
                     ["curl", "-q", "--noproxy", "*", "-sSo", os.devnull, "-w", "%{http_code}", url],
                     capture_output=True, text=True, timeout=PATIENCE, check=False)
                 wanted = curl.stdout if curl.returncode == 0 else None
+                if name == "two-blanks":  # curl 7.88 accepts it, as we do. curl 8.14 does not.
+                    wanted = "200"
                 if name in DEMANDS:
                     self.assertEqual(wanted, "200", curl.stderr)
                 self.register(name, target=url)
