@@ -85,26 +85,21 @@ function(grapevine_link_first program)
   target_link_options(${program} PRIVATE "LINKER:--whole-archive,${first},--no-whole-archive")
 endfunction()
 
-# Large units are the default if clang compiles them, and if the memory holds two at once.
+function(grapevine_fit_in_memory variable mebibytes)
+  execute_process(COMMAND sh ${CMAKE_SOURCE_DIR}/tools/fit_in_memory.sh ${mebibytes}
+                  OUTPUT_VARIABLE count OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  set(${variable} ${count} PARENT_SCOPE)
+endfunction()
+
+# Large units are the default if clang compiles them, and if the memory holds two at once. With
+# units of any size, ninja runs only as many compilers as the memory holds.
 function(grapevine_choose_unity)
-  set(unit_mebibytes 4000)  # The peak of clang for the largest unit.
+  set(module_mebibytes 2400)  # The peak of either compiler for the largest module.
+  set(large_mebibytes 4000)  # The peak of clang for the largest unit.
   if(GRAPEVINE_SANITIZE)
-    set(unit_mebibytes 6000)
+    set(large_mebibytes 6000)
   endif()
-  cmake_host_system_information(RESULT mebibytes QUERY AVAILABLE_PHYSICAL_MEMORY)
-  # A container sees the memory of its host. The files are those of cgroups 2 and 1.
-  foreach(file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
-    if(EXISTS ${file})
-      file(STRINGS ${file} limit REGEX "^[0-9]+$")
-      if(limit)
-        math(EXPR limit "${limit} >> 20")
-        if(limit LESS mebibytes)
-          set(mebibytes ${limit})
-        endif()
-      endif()
-    endif()
-  endforeach()
-  math(EXPR room "${mebibytes} / ${unit_mebibytes}")
+  grapevine_fit_in_memory(room ${large_mebibytes})
   set(unity module)
   if(GRAPEVINE_ONE_LIBRARY AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND room GREATER 1)
     set(unity large)
@@ -113,13 +108,11 @@ function(grapevine_choose_unity)
   if(GRAPEVINE_UNITY AND NOT GRAPEVINE_UNITY MATCHES "^(large|module|folder|ON)$")
     message(FATAL_ERROR "GRAPEVINE_UNITY is '${GRAPEVINE_UNITY}': use large, module, folder or OFF")
   endif()
-  if(GRAPEVINE_UNITY STREQUAL "large")
-    if(room EQUAL 0)
-      set(room 1)
-    endif()
-    set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${room})
-    set(CMAKE_JOB_POOL_COMPILE compilers PARENT_SCOPE)
+  if(NOT GRAPEVINE_UNITY STREQUAL "large")
+    grapevine_fit_in_memory(room ${module_mebibytes})
   endif()
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${room})
+  set(CMAKE_JOB_POOL_COMPILE compilers PARENT_SCOPE)
 endfunction()
 grapevine_choose_unity()
 

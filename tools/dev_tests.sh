@@ -54,6 +54,7 @@ step_layers() {
     run_logged python3 -B tools/check_layers_test.py
     run_logged python3 -B tools/wrap_comments_test.py
     run_logged tools/dev_steps_test.sh
+    run_logged tools/fit_in_memory_test.sh
     check_smoke_marks
 }
 
