@@ -17,15 +17,16 @@ def own_suite() -> str:
     return release["VERSION_CODENAME"]
 
 
-def bootstrap(suite: str, *options: str) -> Path:
-    digest = hashlib.sha256(repr(options).encode()).hexdigest()[:8]
+def bootstrap(suite: str, *options: str, sources: tuple[str, ...] = ()) -> Path:
+    """`sources` are lines of sources.list. Without them, mmdebstrap chooses the mirrors."""
+    digest = hashlib.sha256(repr(options + sources).encode()).hexdigest()[:8]
     root = CHECKOUT / f"build/roots/{suite}-{digest}"
     if not root.exists():
         partial = root.with_suffix(".partial")
         if partial.exists():
             shutil.rmtree(partial)
         root.parent.mkdir(parents=True, exist_ok=True)
-        output_of("mmdebstrap", "--quiet", *options, suite, partial)
+        output_of("mmdebstrap", "--quiet", *options, suite, partial, *sources)
         partial.rename(root)
     return root
 

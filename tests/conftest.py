@@ -11,8 +11,8 @@ import unittest
 import pytest
 
 from harness.claims import SEED, SOAK
-from harness.daemons import BINARY
-from harness.networks import isolated, why_not
+from harness.daemons import BINARY, Daemon
+from harness.networks import NetworkTest, isolated, why_not
 from harness.waiting import SLOWNESS
 
 os.environ["PATH"] += ":/usr/sbin"
@@ -36,7 +36,7 @@ def pytest_collection_modifyitems(config, items):
         if SOAK:
             seconds += 3600 + int(os.environ.get("GRAPEVINE_SOAK_SECONDS", 3600))
         item.add_marker(pytest.mark.timeout(seconds * SLOWNESS), append=False)
-        if item.get_closest_marker("isolated"):
+        if item.get_closest_marker("isolated") or issubclass(item.cls or object, NetworkTest):
             item.add_marker("root")
         # Tests that share the daemons of their class stay in one job, which starts them once.
         usual = unittest.TestCase.setUpClass
@@ -54,6 +54,12 @@ def pytest_runtest_protocol(item):
     with open(os.path.dirname(item.config.option.basetemp) + "/alone", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX if item.get_closest_marker("alone") else fcntl.LOCK_SH)
         yield
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    """This is no fixture, because a class starts its daemons before the fixtures of a test."""
+    Daemon.may_have_capabilities = not item.get_closest_marker("smoke")
 
 
 @pytest.fixture(autouse=True)

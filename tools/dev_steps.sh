@@ -45,17 +45,16 @@ run_logged() {
 }
 
 # Runs ctest; what it counts goes into the sum, and a failure ends the step. No test found is a
-# failure: a claim that nobody makes does not hold. CTEST_SECONDS limits one test.
+# failure: a claim that nobody makes does not hold. CTEST_SECONDS limits one test, and
+# CTEST_WRAPPER names a program that starts ctest.
 run_ctest() {
-    run_logged ctest "$@" --output-on-failure --timeout "${CTEST_SECONDS:-300}" --no-tests=error
+    run_logged ${CTEST_WRAPPER:+"$CTEST_WRAPPER"} ctest "$@" --output-on-failure \
+        --timeout "${CTEST_SECONDS:-300}" --no-tests=error
 }
 
-# The same for pytest. With AS_ROOT set, a user runs it as the root of a user namespace, if the
-# kernel allows that; otherwise the tests that need root are skipped.
+# The same for pytest. With AS_ROOT set, it runs with tools/as_root.sh.
 run_pytest() {
-    local as_root=(unshare --map-root-user --net --mount)
-    { [[ -n ${AS_ROOT:-} ]] && ((EUID != 0)) && "${as_root[@]}" true; } || as_root=()
-    run_logged "${as_root[@]}" pytest-3 --verbose --durations=10 "$@"
+    run_logged ${AS_ROOT:+tools/as_root.sh} pytest-3 --verbose --durations=10 "$@"
 }
 
 # Ends the step without verdict; the reason is shown.
@@ -217,7 +216,7 @@ finish_step() {
 # GoogleTest and pytest in a step. Prints nothing without such lines.
 sums_of_step() {
     awk -F '[ ,]+' '/^[0-9]+% tests passed, / { failed += $4; total += $9 }
-         /^\+ / { is_ctest = $2 == "ctest" } # It repeats the output of a failed GoogleTest.
+         /^\+ / { is_ctest = / ctest / } # It repeats the output of a failed GoogleTest.
          !is_ctest && /^\[=+\] [0-9]+ tests? from .* ran\./ { total += $2 }
          !is_ctest && /^\[  FAILED  \] .* \([0-9]+ ms\)$/ { failed++ }
          !is_ctest && /^\[  SKIPPED \] [0-9]+ tests?\.$/ { skipped += $4 }

@@ -12,7 +12,7 @@ RELEASE_STEPS=(layers format workflows build unit web system clients scenarios s
     calls consul-clients grpc-clients frameworks benchmarks
     libraries old-programs mono lint-libraries sanitizers fuzz asan
     setup provisioning platforms install deploys containers pipeline pipeline-hosts alerts endurance
-    other-builds upgrades unit-gcc tsan arm
+    other-builds upgrades unit-gcc tsan arm bare
     seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
 SIDE_STEPS='setup provisioning platforms install deploys containers pipeline pipeline-hosts'
 SIDE_STEPS+=' alerts endurance'
@@ -110,11 +110,18 @@ step_format() {
 step_build() { build dev gv_everyday; }
 step_sanitizers() { build asan; }
 
+# run_unit_tests CTEST_OPTION...: without capabilities, as users run the product. Only the suites
+# whose names end with AsRoot, which make namespaces or act as another user, have them.
+run_unit_tests() {
+    CTEST_WRAPPER=tools/without_capabilities.sh run_ctest "$@" -E 'AsRoot\.'
+    CTEST_WRAPPER=tools/as_root.sh run_ctest "$@" -R 'AsRoot\.'
+}
+
 # Unit tests that may read a real clock.
 step_unit() {
     build dev gv_everyday
     use_memory_for_files
-    run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'simulated|heavy'
+    run_unit_tests --test-dir build/dev -j $((JOBS + 1)) -LE 'simulated|heavy'
 }
 
 build_tests_with_gcc() { CMAKE_OPTION=-DGRAPEVINE_TESTS=ON build release gv_everyday; }
@@ -123,7 +130,7 @@ build_tests_with_gcc() { CMAKE_OPTION=-DGRAPEVINE_TESTS=ON build release gv_ever
 step_unit-gcc() {
     build_tests_with_gcc
     use_memory_for_files
-    GRAPEVINE_FEWER_SEEDS=1 run_ctest --test-dir build/release -j $((JOBS + 1)) -LE heavy
+    GRAPEVINE_FEWER_SEEDS=1 run_unit_tests --test-dir build/release -j $((JOBS + 1)) -LE heavy
 }
 
 # The tests of the step unit, and some whole daemons, under the sanitizers.
@@ -185,7 +192,8 @@ step_simulated() {
     [[ $PART != smoke ]] || export GRAPEVINE_FEWER_SEEDS=1
     build dev gv_everyday
     skip_if_same_tests build/dev simulated -LE heavy
-    run_ctest --test-dir build/dev -j "$JOBS" -L simulated -LE heavy
+    CTEST_WRAPPER=tools/without_capabilities.sh \
+        run_ctest --test-dir build/dev -j "$JOBS" -L simulated -LE heavy
 }
 
 # The same under the sanitizers, with a twelfth of the seeds.
@@ -210,7 +218,8 @@ step_web() {
     run_logged tools/npm_packages.sh
     use_memory_for_files
     [[ $PART == rest ]] || run_logged npm --prefix web test
-    GRAPEVINE=$GRAPEVINE_BINARY run_logged npm --prefix web run e2e -- -t "${names[$PART]}"
+    GRAPEVINE=$GRAPEVINE_BINARY run_logged tools/without_capabilities.sh \
+        npm --prefix web run e2e -- -t "${names[$PART]}"
 }
 
 # What has threads: the runtime, and whole daemons.
@@ -328,7 +337,9 @@ step_scenarios() {
 test_libraries() {
     use_program
     [[ ${1:-} == --only-lint ]] || use_memory_for_files
-    JOBS=$JOBS run_logged python3 -B clients/conformance/run.py "$@"
+    local wrapper=()
+    [[ $PART != smoke ]] || wrapper=(tools/without_capabilities.sh)
+    JOBS=$JOBS run_logged "${wrapper[@]}" python3 -B clients/conformance/run.py "$@"
     fail_if_left_out
 }
 
@@ -484,6 +495,8 @@ step_setup() {
     test_packaging setup
 }
 
+step_bare() { JOBS=$JOBS test_packaging bare; }
+
 step_provisioning() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
     test_packaging provisioning
@@ -594,6 +607,7 @@ need_for_steps() {
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             pipeline-hosts) sections+=(clients roots provisioning) ;;
+            bare) sections+=(roots) ;;
             deploys) sections+=(roots install) ;;
             setup) sections+=(released roots install) ;;
             install) sections+=(site package roots install) ;;

@@ -10,6 +10,7 @@
 #include "cli/testing.hpp"
 #include "daemon/operator_key.hpp"
 #include "runtime/files/files.hpp"
+#include "support/users.hpp"
 
 namespace grapevine::cli::daemon_commands_test {
 namespace {
@@ -217,9 +218,9 @@ Ended ask_with_file(const FakeDaemon& daemon, const std::filesystem::path& file)
     return run_command({"info", "--url", daemon.url(), "--token-file", file.string()});
 }
 
-TEST(Tokens, of_a_daemon_are_not_sent_to_a_listener_of_another_user) {
-    if (::geteuid() != 0) GTEST_SKIP() << "only root can listen as somebody else";
-    constexpr uid_t kStranger = 65534;
+TEST(TokensAsRoot, of_a_daemon_are_not_sent_to_a_listener_of_another_user) {
+    if (!::grapevine::testing::can_be_other_user()) GTEST_SKIP() << "cannot act as another user";
+    constexpr uid_t kStranger = ::grapevine::testing::kOtherUser;
     ::setfsuid(kStranger);
     FakeDaemon stranger;
     ::setfsuid(0);
@@ -242,9 +243,9 @@ TEST(Tokens, of_a_daemon_are_not_sent_to_a_listener_of_another_user) {
     EXPECT_EQ(stranger.asked().back().authorization, "Bearer gv_secret");
 }
 
-TEST(Tokens, that_were_copied_out_of_the_state_folder_are_sent_where_the_user_says) {
-    if (::geteuid() != 0) GTEST_SKIP() << "only root can listen as somebody else";
-    ::setfsuid(65534);
+TEST(TokensAsRoot, that_were_copied_out_of_the_state_folder_are_sent_where_the_user_says) {
+    if (!::grapevine::testing::can_be_other_user()) GTEST_SKIP() << "cannot act as another user";
+    ::setfsuid(::grapevine::testing::kOtherUser);
     FakeDaemon daemon;
     ::setfsuid(0);
     const auto folder = runtime::TemporaryDirectory::make("grapevine-tokens").value();

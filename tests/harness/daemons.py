@@ -66,6 +66,8 @@ def run(*arguments, stdin="", timeout=PATIENCE, prefix=(), program=None, **more)
 class Daemon:
     """One `grapevine agent` with a state folder of its own. Ends with the `with`."""
 
+    may_have_capabilities = True  # conftest.py clears it for smoke tests.
+
     def __init__(self, *arguments, folder=None, prefix=()):
         self.prefix = list(prefix)
         self.program = BINARY
@@ -89,9 +91,10 @@ class Daemon:
             config.write_text("")
         log = open(self.log_descriptor or self.folder / "log", "ab",
                    closefd=self.log_descriptor is None)
+        wrapper = [] if self.may_have_capabilities else [CHECKOUT / "tools/without_capabilities.sh"]
         self.process = subprocess.Popen(
-            [*self.prefix, self.program, "agent", "--config", config, "--state", self.state,
-             "--http-bind", self.http_bind, *self.arguments],
+            [*self.prefix, *wrapper, self.program, "agent", "--config", config,
+             "--state", self.state, "--http-bind", self.http_bind, *self.arguments],
             stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             env=environment(**self.variables),
             preexec_fn=end_with_parent)

@@ -9,6 +9,12 @@ from harness.waiting import becomes
 
 
 class Ports(Servers):
+    def host(self, *addresses):
+        """A daemon without capabilities may answer on port 53 there."""
+        machine = super().host(*addresses)
+        machine.shell("echo 53 > /proc/sys/net/ipv4/ip_unprivileged_port_start")
+        return machine
+
     @pytest.mark.smoke
     def test_show_names_the_step_that_fails(self) -> None:
         server, caller = self.start(1), self.start(2, "--dns-bind", "127.0.0.1:53")

@@ -126,8 +126,7 @@ TEST(Store, a_file_in_the_place_of_the_folder_is_refused) {
     EXPECT_EQ(Store::open(folder.path() / "file").error().code, Refusal::Code::conflict);
 }
 
-TEST(Store, a_folder_without_permission_is_refused_with_path_and_cure) {
-    if (::geteuid() != 0) GTEST_SKIP() << "needs root to become somebody else";
+TEST(StoreAsRoot, a_folder_without_permission_is_refused_with_path_and_cure) {
     const TemporaryDirectory folder = temporary();
     const int outcome = in_child([&] {
         if (::setresgid(65534, 65534, 65534) != 0 || ::setresuid(65534, 65534, 65534) != 0) {
@@ -201,7 +200,7 @@ TEST(Store, values_cost_little_more_than_their_bytes_and_those_that_shrink_make_
 
 // In a mount namespace of its own, so that the disk goes away with the process.
 int fill_a_real_disk(const fs::path& folder) {
-    if (::unshare(CLONE_NEWNS | (::geteuid() == 0 ? 0 : CLONE_NEWUSER)) != 0) return 77;
+    if (::unshare(CLONE_NEWNS) != 0) return 77;
     if (::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) return 77;
     if (::mount("tmpfs", folder.c_str(), "tmpfs", 0, "size=1m") != 0) return 77;
     auto store = Store::open(folder);
@@ -221,7 +220,7 @@ int fill_a_real_disk(const fs::path& folder) {
     return store->get("bucket", "big").value()->size() == 300'000 ? 0 : 7;
 }
 
-TEST(Store, a_full_disk_is_refused_and_once_there_is_room_it_goes_on) {
+TEST(StoreAsRoot, a_full_disk_is_refused_and_once_there_is_room_it_goes_on) {
     const TemporaryDirectory folder = temporary();
     const int outcome = in_child([&] { return fill_a_real_disk(folder.path()); });
     if (outcome == 77) GTEST_SKIP() << "cannot mount a small disk here";

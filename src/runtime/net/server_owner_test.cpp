@@ -9,11 +9,12 @@
 
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/net/socket_address.hpp"
+#include "support/users.hpp"
 
 namespace grapevine::runtime::server_owner_test {
 namespace {
 
-constexpr uid_t kStranger = 65534;
+constexpr uid_t kStranger = ::grapevine::testing::kOtherUser;
 
 Endpoint endpoint_of(const FileDescriptor& socket) {
     sockaddr_storage address{};
@@ -23,10 +24,11 @@ Endpoint endpoint_of(const FileDescriptor& socket) {
 }
 
 /// A listener of another user, and a connection to it over loopback.
-class ServerOwner : public ::testing::TestWithParam<int> {
+class ServerOwnerAsRoot : public ::testing::TestWithParam<int> {
 protected:
     void SetUp() override {
-        if (::geteuid() != 0) GTEST_SKIP() << "only root can listen as somebody else";
+        if (!::grapevine::testing::can_be_other_user())
+            GTEST_SKIP() << "cannot act as another user";
         const int family = GetParam();
         ::setfsuid(kStranger);
         listener = FileDescriptor(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -50,11 +52,11 @@ protected:
     Endpoint server;
 };
 
-TEST_P(ServerOwner, of_a_connection_that_waits_to_be_accepted_is_who_listens) {
+TEST_P(ServerOwnerAsRoot, of_a_connection_that_waits_to_be_accepted_is_who_listens) {
     EXPECT_EQ(owner(), kStranger);
 }
 
-TEST_P(ServerOwner, is_who_accepted_the_connection_and_listens_no_more) {
+TEST_P(ServerOwnerAsRoot, is_who_accepted_the_connection_and_listens_no_more) {
     ::setfsuid(kStranger);
     const FileDescriptor accepted(::accept(listener.value(), nullptr, nullptr));
     ::setfsuid(0);
@@ -63,7 +65,7 @@ TEST_P(ServerOwner, is_who_accepted_the_connection_and_listens_no_more) {
     EXPECT_EQ(owner(), kStranger);
 }
 
-TEST_P(ServerOwner, of_a_server_that_is_gone_or_on_another_host_is_not_known) {
+TEST_P(ServerOwnerAsRoot, of_a_server_that_is_gone_or_on_another_host_is_not_known) {
     const Endpoint here = endpoint_of(client);
     client.reset();
     listener.reset();
@@ -71,7 +73,7 @@ TEST_P(ServerOwner, of_a_server_that_is_gone_or_on_another_host_is_not_known) {
     EXPECT_EQ(server_owner(Endpoint::v4(192, 0, 2, 1, 9470), here), std::nullopt);
 }
 
-INSTANTIATE_TEST_SUITE_P(Of, ServerOwner, ::testing::Values(AF_INET, AF_INET6));
+INSTANTIATE_TEST_SUITE_P(Of, ServerOwnerAsRoot, ::testing::Values(AF_INET, AF_INET6));
 
 }  // namespace
 }  // namespace grapevine::runtime::server_owner_test

@@ -124,7 +124,7 @@ TEST(UdpBulk, runs_to_a_closed_port_do_not_swallow_those_to_others) {
 }
 
 /// Runs in a network namespace of its own, and on one core, where loopback keeps the order.
-class UdpBulkLine : public ::testing::Test {
+class UdpBulkLineAsRoot : public ::testing::Test {
 protected:
     void SetUp() override {
         is_inside_ = ::setns(home_.value(), CLONE_NEWNET) == 0 && ::unshare(CLONE_NEWNET) == 0;
@@ -152,7 +152,7 @@ private:
     bool is_inside_ = false;
 };
 
-TEST_F(UdpBulkLine, a_path_that_needs_fragments_gets_all_datagrams) {
+TEST_F(UdpBulkLineAsRoot, a_path_that_needs_fragments_gets_all_datagrams) {
     ASSERT_TRUE(shell("ip link set lo mtu 900"));
     Loop loop;
     Station alice(loop, "127.0.0.1:0");
@@ -163,7 +163,7 @@ TEST_F(UdpBulkLine, a_path_that_needs_fragments_gets_all_datagrams) {
     EXPECT_EQ(alice.socket.counters().send_failed, 0U);
 }
 
-TEST_F(UdpBulkLine, a_probe_waits_behind_few_datagrams_on_a_thin_line) {
+TEST_F(UdpBulkLineAsRoot, a_probe_waits_behind_few_datagrams_on_a_thin_line) {
     ASSERT_TRUE(shell("tc qdisc add dev lo root tbf rate 10mbit burst 3k limit 1500k"));
     Loop loop;
     Station alice(loop, "127.0.0.1:0");
@@ -178,7 +178,7 @@ TEST_F(UdpBulkLine, a_probe_waits_behind_few_datagrams_on_a_thin_line) {
     EXPECT_LT(probe() - bob.got.begin() - before, 200);
 }
 
-TEST_F(UdpBulkLine, a_short_queue_of_the_interface_loses_and_reorders_nothing) {
+TEST_F(UdpBulkLineAsRoot, a_short_queue_of_the_interface_loses_and_reorders_nothing) {
     ASSERT_TRUE(shell("tc qdisc add dev lo root tbf rate 2mbit burst 3k limit 6k"));
     Loop loop;
     Station alice(loop, "127.0.0.1:0");
@@ -187,7 +187,7 @@ TEST_F(UdpBulkLine, a_short_queue_of_the_interface_loses_and_reorders_nothing) {
     EXPECT_TRUE(alice.deliver(loop, bob));
 }
 
-TEST_F(UdpBulkLine, a_dead_neighbour_does_not_stop_bulk_for_others) {
+TEST_F(UdpBulkLineAsRoot, a_dead_neighbour_does_not_stop_bulk_for_others) {
     // The kernel keeps its datagrams for longer than the test waits.
     ASSERT_TRUE(
         shell("ip link set far up && ip address add 10.77.0.1/24 dev near && "
@@ -203,7 +203,7 @@ TEST_F(UdpBulkLine, a_dead_neighbour_does_not_stop_bulk_for_others) {
     EXPECT_EQ(alice.socket.counters().sent, 300U);
 }
 
-TEST_F(UdpBulkLine, a_full_bulk_queue_drops_the_newest_and_still_takes_probes) {
+TEST_F(UdpBulkLineAsRoot, a_full_bulk_queue_drops_the_newest_and_still_takes_probes) {
     ASSERT_TRUE(shell("tc qdisc add dev lo root tbf rate 8kbit burst 3k limit 1500k"));
     for (const std::size_t size : {kDatagramBytesMax, std::size_t{4096}}) {
         Loop loop;

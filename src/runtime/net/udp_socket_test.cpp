@@ -97,7 +97,7 @@ TEST_P(UdpFamilies, a_closed_port_is_reported_with_the_address_that_we_had_sent_
     EXPECT_EQ(alice.socket->counters().receive_failed, 0U);
 }
 
-INSTANTIATE_TEST_SUITE_P(Loopback, UdpFamilies, testing::Values("127.0.0.1:0", "[::1]:0"));
+INSTANTIATE_TEST_SUITE_P(Loopback, UdpFamilies, ::testing::Values("127.0.0.1:0", "[::1]:0"));
 
 TEST(UdpSocket, dual_stack_hears_both_families_and_answers_both) {
     Loop loop;
