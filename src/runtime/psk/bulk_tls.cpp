@@ -38,8 +38,11 @@ const BIO_METHOD* appending_method() {
 
 class BulkTls final : public Transport {
 public:
-    BulkTls(StreamSocket socket, TlsContext context, TlsRole role)
-        : context_(std::move(context)), socket_(std::move(socket)), role_(role) {}
+    BulkTls(StreamSocket socket, TlsContext context, TlsRole role, std::uint64_t bytes_per_key)
+        : context_(std::move(context)),
+          socket_(std::move(socket)),
+          role_(role),
+          bytes_per_key_(bytes_per_key) {}
 
     void handshake(Done done) override {
         if (const error_code failure = open()) return complete(std::move(done), failure);
@@ -71,6 +74,13 @@ public:
     void write_some(asio::const_buffer bytes, Transferred done) override {
         std::size_t count = 0;
         ERR_clear_error();
+        if (key_bytes_ >= bytes_per_key_) {
+            key_bytes_ = 0;
+            // OpenSSL sends the update with the next write. Each side counts for its own key.
+            if (SSL_key_update(tls_.get(), SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
+                return complete(std::move(done), last_failure(0), count);
+        }
+        key_bytes_ += bytes.size();
         if (SSL_write_ex(tls_.get(), bytes.data(), bytes.size(), &count) != 1)
             return complete(std::move(done), last_failure(0), count);
         flush(
@@ -171,6 +181,8 @@ private:
     TlsContext context_;
     StreamSocket socket_;
     TlsRole role_;
+    std::uint64_t bytes_per_key_;
+    std::uint64_t key_bytes_ = 0;  ///< The bytes that the present key has encrypted.
     Bytes out_;  ///< Encrypted bytes, of which the kernel has taken `sent_bytes_`.
     std::size_t sent_bytes_ = 0;
     error_code read_failure_;
@@ -180,8 +192,10 @@ private:
 }  // namespace
 }  // namespace bulk_tls
 
-std::unique_ptr<Transport> make_bulk_tls(StreamSocket socket, TlsContext context, TlsRole role) {
-    return std::make_unique<bulk_tls::BulkTls>(std::move(socket), std::move(context), role);
+std::unique_ptr<Transport> make_bulk_tls(StreamSocket socket, TlsContext context, TlsRole role,
+                                         std::uint64_t bytes_per_key) {
+    return std::make_unique<bulk_tls::BulkTls>(std::move(socket), std::move(context), role,
+                                               bytes_per_key);
 }
 
 }  // namespace grapevine::runtime
