@@ -45,6 +45,9 @@ enum class Mutant : std::uint8_t {
     cut_run_late,              ///< Runs: datagrams carry the next event of a run instead.
     feed_whole_run,        ///< Feeds: the source sends a run from its start, under a later number.
     feed_never_stalls,     ///< Feeds: a receiver waits for a silent connection for ever.
+    feed_never_yields,     ///< Feeds: a slow feed keeps its stream.
+    feed_returns_at_once,  ///< Feeds: no backoff follows a feed that has yielded.
+    overtake_old_epoch,    ///< Events: a new epoch waits only briefly, although the old advances.
     feed_keeps_runs,       ///< Feeds: live runs are neither forwarded nor announced.
     keep_every_link,       ///< Tree: never report unneeded copies to their sender.
     graft_nobody,          ///< Tree: request missing events, but leave the tree broken.

@@ -135,13 +135,15 @@ public:
     };
     using SendOnLink = protocol::SendOnLink;
     using CloseLink = protocol::CloseLink;
+    using FeedOutrun = protocol::FeedOutrun;
     using Ruled = Gates::Ruled;
     using Sponsored = Gates::Sponsored;
-    using Action = std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged,
-                                ViewSettled, RecordChanged, EventDelivered, EventGap, Announce,
-                                LiarFound, Gathered, PathChanged, Answered, Asked, Estimated,
-                                StateChanged, StateReloaded, CopyWanted, KeysChanged, ConfigChanged,
-                                Ruled, Sponsored, EventMark, OpenLink, SendOnLink, CloseLink>;
+    using Action =
+        std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
+                     RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
+                     PathChanged, Answered, Asked, Estimated, StateChanged, StateReloaded,
+                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored, EventMark, OpenLink,
+                     SendOnLink, CloseLink, FeedOutrun>;
 
     struct Counters {
         std::uint64_t datagrams_received = 0;

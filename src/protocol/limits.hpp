@@ -159,9 +159,10 @@ inline constexpr std::size_t kRequestWindowMax = 1024;
 /// Fragments sent in answer to one request, so that 60 bytes never cause a megabyte.
 /// At the limit: the rest is asked for again.
 inline constexpr std::size_t kRequestAnswerMax = 64;
-/// Large events that are assembled at the same time; at 1 MiB each, they need at most 32 MiB.
+/// Bytes of events of which some fragments are missing, over all streams: 32 of the largest. On a
+/// lossy line, a backlog has hundreds of small ones.
 /// At the limit: refused for now, asked for again.
-inline constexpr std::size_t kAssembliesMax = 32;
+inline constexpr std::size_t kAssemblyBytesMax = std::size_t{32} * 1024 * 1024;
 /// Bytes of complete events that wait for missing earlier events, over all streams.
 /// At the limit: refused for now, asked for again.
 inline constexpr std::size_t kWaitingBytesMax = 16 * 1024 * 1024;

@@ -102,11 +102,11 @@ public:
         std::string text;
         bool is_opening = false;  ///< It must survive a power failure.
     };
-    using Action =
-        std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed, ChangedTogether,
-                     Settled, RecordChanged, Deliver, Gap, Gathered, PathChanged, Answered, Asked,
-                     Estimated, PersistState, StateChanged, StateReloaded, WantCopy, PersistNotice,
-                     NoticeTaken, PersistStreams, StreamMark, OpenLink, SendOnLink, CloseLink>;
+    using Action = std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed,
+                                ChangedTogether, Settled, RecordChanged, Deliver, Gap, Gathered,
+                                PathChanged, Answered, Asked, Estimated, PersistState, StateChanged,
+                                StateReloaded, WantCopy, PersistNotice, NoticeTaken, PersistStreams,
+                                StreamMark, OpenLink, SendOnLink, CloseLink, FeedOutrun>;
 
     struct Counters {
         std::uint64_t syncs_begun = 0;     ///< Anti-entropy exchanges that we asked for.
@@ -402,6 +402,8 @@ private:
     void pass(Instant now, const Events::Gap& gap);
     void pass(Instant now, const FeedWanted& wanted);
     void pass(Instant now, const FeedAbandoned& abandoned);
+    void pass(Instant now, const FeedAdvanced& advanced);
+    void pass(Instant now, const FeedOutrun& outrun);
     void moved(Instant now, const wire::StreamId& stream);
     void note_reserved_keys(Instant now, const Records::Changed& changed);
     bool settle_questions(Instant now);

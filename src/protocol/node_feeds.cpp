@@ -72,11 +72,20 @@ void Node::pass(Instant now, const FeedAbandoned& abandoned) {
     feed_server_.abandoned(now, abandoned.member, abandoned.stream);
 }
 
+void Node::pass(Instant now, const FeedAdvanced& advanced) {
+    feed_server_.advanced(now, advanced.stream);
+}
+
+void Node::pass(Instant /*now*/, const FeedOutrun& outrun) {
+    // Other members bring the events of a source that has died, whatever the path to it was.
+    if (is_peer(outrun.source)) outbox_.push(outrun);
+}
+
 bool Node::settle_feeds(Instant now) {
     const auto to_driver = [this](auto& action) { outbox_.push(std::move(action)); };
     const auto subscribe = [&](FeedClient::Ready& ready) {
         with_bus(now, ready.stream.channel, [&](Events& bus) {
-            if (const auto first = bus.begin_feed(ready.stream, ready.source))
+            if (const auto first = bus.begin_feed(now, ready.stream, ready.source))
                 feed_client_.subscribe(now, ready.source, ready.stream, *first);
         });
     };
@@ -91,6 +100,7 @@ bool Node::settle_feeds(Instant now) {
     };
     const auto end = [&](FeedClient::Ended& ended) {
         with_bus(now, ended.stream.channel, [&](Events& bus) {
+            if (ended.has_stalled) return bus.yield_feed(now, ended.stream, ended.source);
             bus.end_feed(now, ended.stream, ended.source);
             if (ended.frontier)
                 bus.handle(now, ended.source, wire::EventFrontier{false, {*ended.frontier}});

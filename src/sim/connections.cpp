@@ -98,6 +98,7 @@ void Connections::reset(HostIndex host) {
         if (end.first != host) continue;
         connection->stalled_until = {};
         for (const std::size_t side : {kClientSide, kServerSide}) {
+            connection->ends.at(side).is_stuck = false;
             for (Segment& segment : connection->ends.at(side).arriving) segment.frame.clear();
             carry(connection, side, {});
         }
@@ -106,9 +107,16 @@ void Connections::reset(HostIndex host) {
 
 void Connections::carry(const Shared& connection, std::size_t to, Bytes frame) {
     End& end = connection->ends.at(to);
+    const bool is_faulty =
+        faults_.only_host == kNoHost || std::ranges::any_of(connection->ends, [&](const End& each) {
+            return each.host == faults_.only_host;
+        });
+    end.is_stuck |= is_faulty && frame.size() > faults_.write_bytes_max;
+    if (end.is_stuck) return;
+    const std::size_t rate = is_faulty ? faults_.bytes_per_second : Faults().bytes_per_second;
     const auto time_on_line = Duration(std::chrono::seconds(1)) *
                               static_cast<std::int64_t>(frame.size()) /
-                              static_cast<std::int64_t>(faults_.bytes_per_second);
+                              static_cast<std::int64_t>(rate);
     end.line_free_at = std::max(end.line_free_at, world_.now()) + time_on_line;
     end.arriving.push_back({end.line_free_at + delay(), std::move(frame)});
     if (end.arriving.size() == 1)

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
@@ -25,6 +26,10 @@ public:
         std::function<bool(HostIndex host)> is_blocked;
         Duration lag{};                              ///< All bytes take this much longer.
         std::size_t bytes_per_second = 100'000'000;  ///< In each direction of each connection.
+        /// A larger write never arrives, nor does any after it, as on a path with a wrong MTU.
+        std::size_t write_bytes_max = SIZE_MAX;
+        /// The last two faults apply only to the connections of this host; kNoHost: to all.
+        HostIndex only_host = kNoHost;
     };
 
     explicit Connections(World& world) : world_(world) {}
@@ -55,6 +60,7 @@ private:
         protocol::FeedLink link;
         std::deque<Segment> arriving{};
         Moment line_free_at{};
+        bool is_stuck = false;  ///< TCP repeats a write that is too large for the path.
     };
     struct Connection {
         std::array<End, 2> ends;  ///< By the role.

@@ -250,9 +250,7 @@ void Adapter::settle(Instant now) {
                            waiting[send.to].push_back(std::move(send.section));
                        },
                        [&](const protocol::Events::Deliver& ready) { deliver(*ready.run); },
-                       [](const protocol::FeedWanted&) {},  // Feeds are not used here.
-                       [](const protocol::FeedAbandoned&) {},
-                       [](const protocol::Events::Gap&) {},
+                       [](const auto&) {},  // Gaps need no answer, and feeds are not used here.
                    },
                    *action);
     }

@@ -406,6 +406,11 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
             return busy_subscriber_days;
         case feed_never_stalls:
             return stalled_feeds;
+        case feed_never_yields:
+        case feed_returns_at_once:
+            return slow_feeds;
+        case overtake_old_epoch:
+            return restart_before_a_backlog;
         case feed_keeps_runs:
             return relayed_feeds;
         case collect_by_time:

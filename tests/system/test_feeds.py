@@ -3,6 +3,7 @@
 import concurrent.futures
 import signal
 import struct
+import subprocess
 import unittest
 
 import pytest
@@ -54,6 +55,38 @@ class Feeds(unittest.TestCase):
         one, two = self.pair("--cipher", "aes-256-gcm")
         self.publish_until_fed(one, two)
         self.await_all(two)
+
+    def test_a_host_without_feeds_neither_gets_nor_sends_one(self):
+        arguments = cluster(3, *NO_DEATHS, profile="lan")
+        arguments["d3"] += ["--feeds", "off"]
+        daemons = self.enterContext(agents(arguments))
+        all_see(daemons)
+        one, two, three = daemons.values()
+        self.published = 0
+        self.publish_until_fed(one, two)
+        self.publish(three, 16)
+        for daemon in daemons.values():
+            self.await_all(daemon)
+        self.assertEqual(three.counters()["feed_events_total"], 0)
+        # A connection lasts for a second after its feed, and a refused one counts as a failure.
+        self.assertEqual(three.counters()["feed_connections"], 0)
+        self.assertEqual(one.counters()["feed_events_total"], 0)
+        self.assertEqual(one.counters()["feed_failures_total"], 0)
+
+    @pytest.mark.isolated("""ip link set lo mtu 1500 gso_max_segs 1
+        nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }'""")
+    def test_a_path_with_a_wrong_mtu_gets_datagrams_and_one_line_in_the_log(self):
+        one, two = self.pair()
+        port = one.bound().rpartition(":")[2]
+        subprocess.run(["nft", f"add rule inet t c tcp sport {port} meta length > 1420 drop"],
+                       check=True)
+
+        def has_yielded_twice():
+            self.publish(one, 4)
+            self.await_all(two)
+            return two.counters()["feed_yields_total"] >= 2
+        eventually(has_yielded_twice)
+        self.assertEqual(two.log().count("the path from d1 is bad for TCP"), 1, two.log())
 
     def test_a_receiver_that_is_stopped_until_its_connection_is_closed_loses_nothing(self):
         one, two = self.pair()

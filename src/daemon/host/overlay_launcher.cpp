@@ -228,6 +228,7 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     overlay::Settings settings = settings_of(entry.spec);
     settings.addresses = location.addresses;
     settings.subnets = location.subnets;
+    settings.has_feeds = host_.config.has_feeds;
     const auto groups = parse_groups(*entry.spec.multicast, location.bind);
     if (!groups) return reply(std::unexpected(groups.error()));
     settings.groups = *groups;

@@ -102,6 +102,23 @@ void FeedLinks::on_refused(MemberId peer, const Refusal& refusal) {
                        pump_.overlay.settings().name, member->record->name, describe(refusal));
 }
 
+void FeedLinks::log(const protocol::FeedOutrun& outrun) {
+    // Longer than the longest backoff of any profile, so that a lasting fault is logged once.
+    constexpr Duration kMemory = std::chrono::hours(1);
+    const Instant now = pump_.loop.now();
+    std::erase_if(outrun_at_, [&](const auto& each) { return now - each.second > kMemory; });
+    if (outrun_at_.size() == kFeedPeersMax && !outrun_at_.contains(outrun.source)) return;
+    const bool is_first = outrun_at_.insert_or_assign(outrun.source, now).second;
+    const protocol::Member* const member = pump_.overlay.node().membership().find(outrun.source);
+    if (!is_first || member == nullptr) return;
+    runtime::log::info(
+        "overlay",
+        "'{}': the path from {} is bad for TCP: it brought {} kB of events a second, and datagrams "
+        "{}, so datagrams take over for now. The likely causes are lost packets or a wrong MTU",
+        pump_.overlay.settings().name, member->record->name, outrun.feed_rate / 1000,
+        outrun.datagram_rate / 1000);
+}
+
 void FeedLinks::on_closed(FeedLink link) {
     close(link);
     const Instant now = pump_.loop.now();

@@ -28,6 +28,8 @@ public:
     void open(const overlay::Overlay::OpenLink& wanted);
     void send(protocol::SendOnLink message);
     void close(protocol::FeedLink link);
+    /// Writes one line for a member, however often its feeds lose.
+    void log(const protocol::FeedOutrun& outrun);
 
     [[nodiscard]] std::size_t count() const { return connections_.size(); }
 
@@ -51,6 +53,8 @@ private:
     bool is_flush_posted_ = false;
     Bytes frame_;  ///< A buffer for `write`, which keeps its capacity while there are connections.
     Instant next_log_at_{};
+    /// When datagrams last won against a feed of each member. At most kFeedPeersMax.
+    std::map<MemberId, Instant> outrun_at_;
     Lifetime lifetime_;
 };
 

@@ -67,7 +67,6 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
         return pump->parts_->admin.summarise_later(statements, task);
     };
     settings.is_written_later = true;
-    settings.has_feeds = true;
     pump->write_driver_.emplace(loop, settings.name, pump->sinks_, [pump = pump.get()] {
         pump->overlay_->written();
         if (pump->writes_->is_confirmed()) pump->overlay_->stored(pump->loop_.now());
@@ -431,6 +430,7 @@ void Pump::perform(Instant now) {
                 [&](const overlay::Overlay::OpenLink& wanted) { parts_->links.open(wanted); },
                 [&](overlay::Overlay::SendOnLink& send) { parts_->links.send(std::move(send)); },
                 [&](const overlay::Overlay::CloseLink& close) { parts_->links.close(close.link); },
+                [&](const overlay::Overlay::FeedOutrun& outrun) { parts_->links.log(outrun); },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
                                        overlay_->settings().name, id_text(liar.member));

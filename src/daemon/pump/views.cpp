@@ -232,6 +232,7 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"feeds_served", node.feed_server().feed_count()},
         {"feed_events_total", node.feed_client().counters().events},
         {"feed_failures_total", node.feed_client().counters().failures},
+        {"feed_yields_total", events.feed_yields},
         {"feed_frames_malformed_total",
          node.feed_client().counters().malformed + node.feed_server().malformed_count()},
         {"events_held_total", node.events().causal().counters().held},

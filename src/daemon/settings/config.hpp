@@ -110,6 +110,7 @@ struct Config {
     std::int64_t reserve_time_seconds = 0;
     bool is_ephemeral = false;
     bool has_slow_probe = true;
+    bool has_feeds = true;
     std::vector<std::string> check_networks;
     std::uint32_t workers = 1;
     HttpConfig http;

@@ -117,6 +117,10 @@ const OwnKey kDaemonKeys[] = {
         "seconds, and reports those that it cannot reach. Switch it off on a DNS forwarder that "
         "may not reach them, or if an intrusion detector objects.",
         {.default_text = "on", .change = kAtReload, .alone = "on"}),
+    own("feeds", at<&Config::has_feeds>, control::kSwitch,
+        "Whether this host gets and sends busy streams of events over TCP. Without feeds, all its "
+        "events travel in datagrams, which takes more processor time.",
+        {.default_text = "on", .alone = "on"}),
     own("check_networks", at<&Config::check_networks>, KeyType::list, {0, kCheckNetworksMax},
         "Networks in which applications without the scope admin may have addresses checked, such "
         "as "

@@ -72,7 +72,7 @@ public:
     /// or if we do not follow the stream.
     using HasPassed = std::function<bool(const EventKey&)>;
 
-    /// An event of an earlier epoch of the same publisher that is known, and not yet delivered.
+    /// An event of an earlier epoch of the same publisher that waits here.
     /// All events of this stream depend on it.
     using Predecessor = std::function<std::optional<EventKey>(wire::StreamId)>;
 

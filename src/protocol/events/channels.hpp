@@ -79,8 +79,8 @@ public:
         std::string_view key;
         std::string value;
     };
-    using Action =
-        std::variant<Events::Send, Events::Deliver, Events::Gap, FeedWanted, FeedAbandoned, Write>;
+    using Action = std::variant<Events::Send, Events::Deliver, Events::Gap, FeedWanted,
+                                FeedAbandoned, FeedAdvanced, FeedOutrun, Write>;
 
     struct Counters {
         std::uint64_t dropped_foreign = 0;  ///< Sections of channels that we are not in.

@@ -106,8 +106,7 @@ private:
                   },
                   [&](const Events::Deliver& told) { host.told.push_back(told.run); },
                   [&](const Events::Gap& gap) { host.gaps.push_back(gap); },
-                  [](const FeedWanted&) { ADD_FAILURE() << "it has no feeds"; },
-                  [](const FeedAbandoned&) { ADD_FAILURE() << "it has no feeds"; },
+                  [](const auto&) { ADD_FAILURE() << "it has no feeds"; },
                   [&](const Channels::Write& write) { write_record(host, write); },
               });
         host.channels->check_invariants();

@@ -183,8 +183,7 @@ private:
                                          gap.last.value() - gap.first.value() + 1);
                                     node.told.gaps.push_back(gap);
                                 },
-                                [](const FeedWanted&) { assert(false && "it has no feeds"); },
-                                [](const FeedAbandoned&) { assert(false && "it has no feeds"); },
+                                [](const auto&) { assert(false && "it has no feeds"); },
                             });
         node.events->check_invariants();
     }

@@ -162,6 +162,7 @@ EventSequence Events::add_own(Instant now, const std::shared_ptr<Run>& run, Dura
     counters_.delivered += count;
     causal_.offer(now, run);
     tell_subscribers();
+    advance_feeds(own_);
     const Arrival arrival{{own_, first}, kNobody, 0, false, is_large(*run), count};
     trace(now, *run, flow, arrival);
     spreader_->added(now, arrival);
@@ -206,6 +207,11 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
     note_publisher(now, from, *flow);
     // The feed brings the whole event, so its parts would only take memory.
     if (flow->feed.is_running() && is_large(fragment.total_bytes)) return settle(now, *flow);
+    // The earlier epoch needs room too, for the events behind its holes.
+    if (load_.waiting_bytes > kWaitingBytesMax / 2 && follows_epoch_in_repair(now, *flow)) {
+        ++counters_.deferred;
+        return settle(now, *flow);
+    }
     const bool was_asked = flow->repair.arrived(now, {sequence, fragment.index}, load_);
     Stream::Completed whole;
     const MemberId pushed_by = was_asked ? kNobody : from;
@@ -229,10 +235,13 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
             // them on would cause several copies of all missed events after each partition.
             keep(now, whole.run);
             flow->feed.count(now, fragment.total_bytes);
+            flow->mean_size.add(whole.run->entries.view().size(), 1);
+            flow->trial.count(BatchEntry::kHeadBytes + fragment.topic.size());
             trace(now, *whole.run, *flow, arrival_of(whole, from));
             spreader_->added(now, arrival_of(whole, from));
             [[fallthrough]];
         case Stream::Verdict::partial:
+            flow->trial.count(fragment.payload.size);
             flow->repair.has_progress = true;
             if (sequence == flow->repair.hole().first) flow->repair.refresh_hole(now);
             break;
@@ -262,29 +271,47 @@ void Events::trace(Instant now, const Run& event, const Flow& flow, const Arriva
 }
 
 void Events::settle(Instant now, Flow& flow) {
+    if (settle_alone(now, flow)) settle_later_epochs(now, flow);
+}
+
+bool Events::settle_alone(Instant now, Flow& flow) {
     deliver_ready(now, flow);
     const Stream& stream = flow.stream;
     flow.repair.drop_below(stream.head(), load_);
+    judge_datagrams(now, flow);
     want_feed(now, flow);
     if (!stream.is_behind()) {
         flow.repair.attempt = 0;
-        if (flow.due == kNever) return;
+        if (flow.due == kNever) return false;
         schedule(flow, kNever);
-        if (own_.channel != 0) return;
-        // The repair of the publisher's later epochs has waited for this one.
-        for (auto later = flows_.upper_bound(stream.id());
-             later != flows_.end() && later->first.publisher == stream.id().publisher; ++later) {
-            Flow& next = later->second;
-            if (next.due != kNever && next.repair.in_flight().empty()) schedule(next, now);
-        }
-        return;
+        return true;
     }
     flow.repair.watch_hole(now, stream.head(), stream.known());
-    if (flow.due == kNever) schedule(flow, now + jittered(random_, config_.repair_delay));
+    if (flow.due != kNever) return false;
+    flow.trial.restart_sample(now);
+    schedule(flow, now + jittered(random_, config_.repair_delay));
+    return false;
+}
+
+void Events::settle_later_epochs(Instant now, const Flow& flow) {
+    if (own_.channel != 0) return;
+    const wire::StreamId id = flow.stream.id();
+    for (auto later = flows_.upper_bound(id);
+         later != flows_.end() && later->first.publisher == id.publisher; ++later) {
+        Flow& next = later->second;
+        if (next.stream.has_head()) settle_alone(now, next);
+        if (next.due != kNever && next.repair.in_flight().empty()) schedule(next, now);
+    }
 }
 
 void Events::deliver_ready(Instant now, Flow& flow) {
     const wire::StreamId id = flow.stream.id();
+    if (flow.stream.has_head()) {
+        const Instant wait_end = epoch_wait_end(flow);
+        if (now < wait_end) return;
+        if (wait_end != Instant::min()) mark_overtaken(now, flow);
+    }
+    const std::uint64_t highest = flow.stream.highest();
     while (auto ready = flow.stream.take(load_)) {
         // Our frontier advances, even if we gave up events: it may show others what they miss.
         flow.active_at = now_;
@@ -311,6 +338,7 @@ void Events::deliver_ready(Instant now, Flow& flow) {
     }
     causal_.moved(id);
     tell_subscribers();
+    if (flow.stream.highest() > highest) advance_feeds(id);
 }
 
 bool Events::has_passed(const EventKey& event) const {
@@ -405,6 +433,7 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
     const auto flow =
         flows_.emplace(id, Flow{Stream(id, first, start), Repair(id.publisher), kNever, now, {}})
             .first;
+    flow->second.opened_at = now;
     return &flow->second;
 }
 
@@ -519,11 +548,13 @@ void Events::check_invariants() const {
         in_flight += flow.repair.buffered();
         if (flow.due != kNever) ++timers;
         assert(flow.stream.is_behind() == (flow.due != kNever));
+        // Only an earlier epoch can keep an event that is ready from its subscribers.
+        assert(!flow.stream.has_head() || id.channel == 0);
         assert(flow.stream.is_behind() || flow.repair.in_flight().empty());
     }
     assert(in_flight == load_.in_flight && in_flight <= kInFlightMax);
     assert(timers == timers_.size());
-    assert(load_.assemblies <= kAssembliesMax);
+    assert(load_.assembly_bytes <= kAssemblyBytesMax);
     assert(flows_.size() <= kStreamsMax);
     assert(relayed_.size() <= kPressuredStreamsMax);
     assert(gathered_count_ <= kGatheredMax);

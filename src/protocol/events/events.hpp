@@ -31,6 +31,7 @@
 #include "protocol/events/stream.hpp"
 #include "protocol/events/stream_marks.hpp"
 #include "protocol/feeds/feed_demand.hpp"
+#include "protocol/feeds/feed_trial.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/machine.hpp"
@@ -72,8 +73,9 @@ namespace grapevine::protocol {
 ///
 /// Order. One sequence per publisher and epoch over all its topics, so FIFO order holds across
 /// topics. A publisher that was restarted begins a new epoch at 1. Missing events of the old
-/// epoch are still repaired, and the new one waits for those that we know of, for at most
-/// `causal_patience`. There is no order between publishers.
+/// epoch are still repaired, and the new one waits for those that we know of, until the old one has
+/// not advanced for `causal_patience`. A `StreamMark` then precedes the new events. There is no
+/// order between publishers.
 ///
 /// Gaps. Lost events are always reported, once, as [first, last] in the place of the events. An
 /// event is given up in these cases:
@@ -120,7 +122,8 @@ namespace grapevine::protocol {
 ///
 /// Feeds (events_feeds.cpp). A member gets a busy stream, or one of which it lacks much, as whole
 /// runs over a connection. Its source pushes no fragments to it meanwhile, and it requests none.
-/// Everything else goes on, so that datagrams can take over at any time.
+/// Everything else goes on, so that datagrams can take over at any time. They also do when they are
+/// faster (feed_trial.hpp).
 ///
 /// Back-pressure (pressure.hpp). A member that gets a stream more slowly than it is published
 /// reports this to its parent in the tree every half `frontier_interval`. Each member on the way
@@ -129,7 +132,7 @@ namespace grapevine::protocol {
 /// do with those that come too early. Events are also limited by their bytes
 /// (send_window.hpp).
 ///
-/// Memory: kStreamsMax streams, `retention_bytes`, kWaitingBytesMax, kAssembliesMax,
+/// Memory: kStreamsMax streams, `retention_bytes`, kWaitingBytesMax, kAssemblyBytesMax,
 /// kPressuredStreamsMax, kGatheredMax. A machine (protocol/machine.hpp).
 class Events {
 public:
@@ -139,7 +142,8 @@ public:
     };
     using Deliver = Causal::Deliver;
     using Gap = Causal::Gap;
-    using Action = std::variant<Send, Deliver, Gap, FeedWanted, FeedAbandoned>;
+    using Action =
+        std::variant<Send, Deliver, Gap, FeedWanted, FeedAbandoned, FeedAdvanced, FeedOutrun>;
 
     struct Counters {
         std::uint64_t published = 0;
@@ -164,6 +168,7 @@ public:
         std::uint64_t pressure_ignored = 0;  ///< ... that we ignored.
         std::uint64_t unwanted = 0;          ///< Fragments of others while we do not follow them.
         std::uint64_t dropped_wiped = 0;     ///< Fragments of events older than a wipe.
+        std::uint64_t feed_yields = 0;       ///< Feeds that we ended because they were slow.
         Counters& operator+=(const Counters& other);
     };
 
@@ -255,7 +260,7 @@ public:
     void use_feeds(FeedChecks checks) { feed_checks_ = std::move(checks); }
     /// A connection to `source` is open after a `FeedWanted`. Returns the first event to ask for;
     /// nothing if the stream needs no feed any more.
-    [[nodiscard]] std::optional<EventSequence> begin_feed(const wire::StreamId& stream,
+    [[nodiscard]] std::optional<EventSequence> begin_feed(Instant now, const wire::StreamId& stream,
                                                           MemberId source);
     /// Takes a valid run of a feed, with the hops of its sender. `highest` is the last event that
     /// `source` has. Returns false if the feed should stop.
@@ -263,6 +268,8 @@ public:
                                   EventSequence highest);
     /// The feed has ended for any reason, and datagrams take over.
     void end_feed(Instant now, const wire::StreamId& stream, MemberId source);
+    /// Ends a feed that is slow or silent. If events are missing, datagrams get a trial.
+    void yield_feed(Instant now, const wire::StreamId& stream, MemberId source);
 
     /// The summary in a ping shows that `peer` has other frontiers than we. Compares them, at most
     /// every half `frontier_interval` (all peers together).
@@ -335,7 +342,11 @@ private:
         Instant active_at{};   ///< When its frontier last moved.
         Backlog backlog{};
         std::size_t event_bytes = 0;  ///< Of the event of its last fragment.
+        MeanEventSize mean_size{};
         FeedDemand feed{};
+        FeedTrial trial{};
+        Instant opened_at{};
+        bool is_overtaken = false;  ///< Events of a later epoch were delivered while it was behind.
     };
     /// The worst report that we received about one stream of another publisher.
     struct Relayed {
@@ -386,6 +397,10 @@ private:
     void tell(MemberId to, wire::Section section);
     /// Delivers events that are ready, and sets the repair timer if events are missing.
     void settle(Instant now, Flow& flow);
+    /// `settle` for this flow alone. Returns true if that has ended its repair.
+    bool settle_alone(Instant now, Flow& flow);
+    /// The later epochs of the publisher have waited for `flow`, which is whole now.
+    void settle_later_epochs(Instant now, const Flow& flow);
     void deliver_ready(Instant now, Flow& flow);
     [[nodiscard]] bool has_passed(const EventKey& event) const;
     void tell_subscribers() {
@@ -402,6 +417,13 @@ private:
                     Instant next_existed_at = kNever);
     [[nodiscard]] bool has_own_past() const;
     [[nodiscard]] std::optional<EventKey> unfinished_before(wire::StreamId stream) const;
+    /// Until when the events of `flow` wait for earlier epochs of their publisher.
+    [[nodiscard]] Instant epoch_wait_end(const Flow& flow) const;
+    [[nodiscard]] bool follows_epoch_in_repair(Instant now, const Flow& flow) const {
+        return now < epoch_wait_end(flow);
+    }
+    /// The events of `flow` wait no longer for the earlier epochs that are still behind.
+    void mark_overtaken(Instant now, const Flow& flow);
 
     // events_repair.cpp: requests and answers
     void repair(Instant now, Flow& flow);
@@ -417,13 +439,14 @@ private:
     /// Sends fragments of the event `entry` of `run`.
     void send_parts(MemberId to, const Run& run, EventSequence sequence, const BatchEntry& entry,
                     std::uint16_t first, std::uint16_t count, std::size_t& left);
-    /// True if the events of `stream` must wait until an earlier epoch is whole.
-    [[nodiscard]] bool follows_epoch_in_repair(Instant now, wire::StreamId stream) const;
 
     // events_feeds.cpp: which streams to get over a connection, and from whom
     void want_feed(Instant now, Flow& flow);
     [[nodiscard]] MemberId choose_feeder(Instant now, const Flow& flow, bool lacks_much);
     void accept_run(Instant now, Flow& flow, const SharedRun& run);
+    void judge_datagrams(Instant now, Flow& flow);
+    /// Feeds do not wait for `Causal`, so they need an action where that gives none.
+    void advance_feeds(const wire::StreamId& stream);
     [[nodiscard]] bool is_fed_by_us(MemberId member, const wire::StreamId& stream) const {
         return feed_checks_.is_subscribed && feed_checks_.is_subscribed(member, stream);
     }

@@ -1,7 +1,9 @@
 // Where streams begin and end for this member. See events.hpp and stream_marks.hpp.
 
 #include <algorithm>
+#include <utility>
 
+#include "base/mutant.hpp"
 #include "protocol/events/events.hpp"
 
 namespace grapevine::protocol {
@@ -75,10 +77,37 @@ std::optional<EventKey> Events::unfinished_before(wire::StreamId stream) const {
     if (stream.channel != 0 || stream == own_) return std::nullopt;
     for (auto flow = flows_.lower_bound({stream.publisher, Epoch()});
          flow != flows_.end() && flow->first < stream; ++flow) {
-        const EventKey last{flow->first, EventSequence(flow->second.stream.known())};
+        const EventKey last{flow->first, EventSequence(flow->second.stream.highest())};
         if (!causal_.is_told(last)) return last;
     }
     return std::nullopt;
+}
+
+// A backlog would exceed the limits of `Causal` in time and size. So while an earlier epoch is
+// behind and advances, the events of `flow` stay in their stream, and with the members that retain
+// them. The earlier epoch may have waited for its publisher, so it also gets that time once when
+// `flow` begins. Returns Instant::min() if no earlier epoch is behind.
+Instant Events::epoch_wait_end(const Flow& flow) const {
+    const wire::StreamId id = flow.stream.id();
+    Instant end = Instant::min();
+    if (id.channel != 0) return end;
+    for (auto each = flows_.lower_bound({id.publisher, Epoch()}); each->first < id; ++each) {
+        const Flow& earlier = each->second;
+        if (!earlier.stream.is_behind()) continue;
+        const Instant advanced_at =
+            GV_MUTANT(overtake_old_epoch) ? flow.opened_at : earlier.repair.hole().since;
+        end = std::max(end, std::max(advanced_at, flow.opened_at) + config_.causal_patience);
+    }
+    return end;
+}
+
+void Events::mark_overtaken(Instant now, const Flow& flow) {
+    const wire::StreamId id = flow.stream.id();
+    for (auto each = flows_.lower_bound({id.publisher, Epoch()}); each->first < id; ++each) {
+        Flow& earlier = each->second;
+        if (earlier.stream.is_behind() && !std::exchange(earlier.is_overtaken, true))
+            marks_.report_break(each->first, now);
+    }
 }
 
 void Events::hand_over(Instant now) {

@@ -11,11 +11,11 @@ namespace grapevine::protocol {
 
 void Events::want_feed(Instant now, Flow& flow) {
     FeedDemand& feed = flow.feed;
-    if (feed.is_running() || now < feed.retry_at) return;
+    if (feed.is_running() || now < feed.retry_at || !flow.trial.allows_feed(now)) return;
     const bool lacks_much = FeedDemand::is_much(flow.stream.lacking(), flow.event_bytes);
     if (!lacks_much && !feed.is_busy(now)) return;
     if (!feed_checks_.can_serve || config_.dissemination != Dissemination::tree) return;
-    if (follows_epoch_in_repair(now, flow.stream.id())) return;
+    if (follows_epoch_in_repair(now, flow)) return;
     feed.retry_at = now + config_.repair_delay;
     const MemberId source = choose_feeder(now, flow, lacks_much);
     if (source != kNobody) outbox_.push(FeedWanted{source, flow.stream.id()});
@@ -36,15 +36,18 @@ MemberId Events::choose_feeder(Instant now, const Flow& flow, bool lacks_much) {
     return kNobody;
 }
 
-std::optional<EventSequence> Events::begin_feed(const wire::StreamId& stream, MemberId source) {
+std::optional<EventSequence> Events::begin_feed(Instant now, const wire::StreamId& stream,
+                                                MemberId source) {
     Flow* const flow = find(stream);
-    if (flow == nullptr || flow->feed.is_running()) return std::nullopt;
+    if (flow == nullptr || flow->feed.is_running() || !flow->trial.allows_feed(now))
+        return std::nullopt;
     const bool is_live = source == spreader_->feeder(stream);
     if (!is_live && !flow->stream.is_behind()) return std::nullopt;
     flow->feed.source = source;
     flow->feed.is_live = is_live;
     flow->feed.backlog_end = flow->stream.known();
     flow->backlog = {};  // The rate of the datagrams says nothing about the connection.
+    flow->trial.begin_feed(now);
     return EventSequence(flow->stream.head());
 }
 
@@ -55,8 +58,9 @@ bool Events::handle_run(Instant now, MemberId source, std::shared_ptr<Run> run,
     if (flow == nullptr || flow->feed.source != source) return false;
     Stream& stream = flow->stream;
     if (run->published_at < wiped_before_) return drop_input(counters_.dropped_wiped, false);
-    if (run->sequence.value() > stream.head() || follows_epoch_in_repair(now, stream.id()))
-        return false;
+    if (follows_epoch_in_repair(now, *flow)) return false;
+    if (stream.has_head()) settle(now, *flow);
+    if (run->sequence.value() > stream.head()) return false;
     const std::uint64_t last = run->last().value();
     const std::uint64_t known = std::max(last, highest.value());
     if (!stream.learn(known)) return drop_input(counters_.dropped_conflict, false);
@@ -86,6 +90,8 @@ bool Events::handle_run(Instant now, MemberId source, std::shared_ptr<Run> run,
 void Events::accept_run(Instant now, Flow& flow, const SharedRun& run) {
     flow.stream.accept(run, load_);
     keep(now, run);
+    flow.mean_size.add(run->entries.view().size(), run->entries.count);
+    flow.trial.count(run->entries.view().size());
     // A backlog is not forwarded, like requested events: the members behind us fetch their own.
     const bool is_backlog = !flow.feed.is_live || run->last().value() <= flow.feed.backlog_end;
     const Arrival arrival{.event = {run->stream, run->sequence},
@@ -104,12 +110,38 @@ void Events::end_feed(Instant now, const wire::StreamId& stream, MemberId source
     Flow* const flow = find(stream);
     if (flow == nullptr || flow->feed.source != source) return;
     flow->feed.source = kNobody;
+    flow->trial.end_feed(now);
     if (!flow->stream.is_behind()) return;
     // The first request goes to the source. If it has not noticed the end, it then pushes again.
     flow->repair.source = source;
     flow->repair.has_progress = true;
     flow->repair.refresh_hole(now);
     schedule(*flow, now);
+}
+
+// The source learns of the end from our request, or from the stop that answers its next run.
+void Events::yield_feed(Instant now, const wire::StreamId& stream, MemberId source) {
+    Flow* const flow = find(stream);
+    if (flow == nullptr || flow->feed.source != source) return;
+    end_feed(now, stream, source);
+    if (!flow->stream.is_behind()) return;
+    ++counters_.feed_yields;
+    flow->trial.yield(now, config_.frontier_interval, source, flow->stream.known());
+    flow->backlog = {};
+    // The round trip may have changed, or a pushed part that we had just requested may have made it
+    // look shorter. The window would take the difference for a queue, and stay at its least size.
+    flow->repair.window = {};
+}
+
+void Events::judge_datagrams(Instant now, Flow& flow) {
+    if (const auto outrun =
+            flow.trial.judge_datagrams(now, config_.frontier_interval, flow.stream.head()))
+        outbox_.push(*outrun);
+}
+
+void Events::advance_feeds(const wire::StreamId& stream) {
+    if (causal_.waiting_count() > 0 && feed_checks_.is_subscribed)
+        outbox_.push(FeedAdvanced{stream});
 }
 
 bool Events::is_behind(const wire::StreamId& stream) const {

@@ -59,16 +59,24 @@ void Events::ask_for_frontier(MemberId member) {
 
 void Events::watch_backlog(Instant now, Flow& flow) {
     const std::uint64_t missing = flow.stream.lacking();
+    const std::size_t event_bytes = flow.mean_size.bytes().value_or(flow.event_bytes);
     // A member for which the publisher waits is at most one window and one event behind.
     const std::uint64_t beyond_window =
-        2 + 2 * window_bytes() / (flow.event_bytes + kEventOverheadBytes);
+        2 + 2 * window_bytes() / (event_bytes + kEventOverheadBytes);
     // A feed brings nothing while its source is busy, and then a whole window. A report of such a
-    // pause would slow the publisher to a few events a second.
+    // pause would slow the publisher to a few events a second. The backlog that a slow feed has
+    // left to the datagrams is not worth a report either.
+    const bool is_busy = flow.feed.is_running() || !flow.trial.allows_feed(now);
     const std::uint64_t missing_min =
-        flow.feed.is_running() ? beyond_window : std::min(Backlog::kMissingMin, beyond_window);
+        is_busy ? beyond_window : std::min(Backlog::kMissingMin, beyond_window);
     const auto shortfall = flow.backlog.sample(now, pressure_interval(), self_, missing,
                                                flow.stream.known() - missing, missing_min);
-    if (shortfall) relay(now, flow.stream.id(), *shortfall);
+    if (!shortfall) return;
+    // Such a feed will yield, so its rate need not be the best that this member can do.
+    if (flow.feed.is_running() &&
+        shortfall->rate * std::uint64_t{event_bytes} < flow.trial.rate_min(now))
+        return;
+    relay(now, flow.stream.id(), *shortfall);
 }
 
 void Events::take(Instant now, MemberId from, const wire::EventPressure& pressure) {

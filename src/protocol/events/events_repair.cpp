@@ -13,30 +13,26 @@
 
 namespace grapevine::protocol {
 
-// An earlier epoch of the same publisher lacks events, and has advanced within `causal_patience`.
-// Until it is whole, the events of `stream` could only wait in `Causal`, whose limits of time and
-// size a backlog exceeds. So they stay with the members that retain them.
-bool Events::follows_epoch_in_repair(Instant now, wire::StreamId stream) const {
-    if (stream.channel != 0) return false;
-    return std::any_of(flows_.lower_bound({stream.publisher, Epoch()}), flows_.find(stream),
-                       [since = now - config_.causal_patience](const auto& earlier) {
-                           return earlier.second.stream.is_behind() &&
-                                  earlier.second.repair.hole().since > since;
-                       });
-}
-
 void Events::repair(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
     assert(flow.stream.is_behind());
     // The timer fires up to a quarter early: also expire the requests of the last attempt then.
     repair.expire(now - config_.repair_retry * 3 / 4, load_);
-    if (follows_epoch_in_repair(now, flow.stream.id())) {
+    if (const Instant wait_end = epoch_wait_end(flow); now < wait_end) {
         // We ask for nothing, so this time shows neither that events are lost nor that we are slow.
         repair.refresh_hole(now);
         flow.backlog = {};
-        schedule(flow, now + config_.repair_retry);
+        flow.trial.restart_sample(now);
+        schedule(flow, std::min(wait_end, now + config_.repair_retry));
         return;
     }
+    if (flow.stream.has_head()) {
+        settle(now, flow);
+        if (!flow.stream.is_behind()) return settle_later_epochs(now, flow);
+    }
+    if (flow.feed.is_running() && flow.trial.is_feed_too_slow(now, config_.frontier_interval))
+        yield_feed(now, flow.stream.id(), flow.feed.source);
+    judge_datagrams(now, flow);
     watch_backlog(now, flow);
     if (flow.feed.is_running()) {
         // The feed ends if it stalls. Only then does the patience for this hole begin.
@@ -48,7 +44,7 @@ void Events::repair(Instant now, Flow& flow) {
     while (give_up(now, flow)) {
         flow.feed.retry_at = now;  // A source that denied the lost events may have the next ones.
         settle(now, flow);
-        if (!flow.stream.is_behind()) return;
+        if (!flow.stream.is_behind()) return settle_later_epochs(now, flow);
     }
     if (peers_.peer_count() == 0) {
         // No member could answer: the patience for this hole begins when there is a peer.
@@ -145,15 +141,16 @@ MemberId Events::choose_source(Flow& flow) {
 void Events::request(Instant now, Flow& flow) {
     Repair& repair = flow.repair;
     if (repair.source == kNobody || flow.feed.is_running() || GV_MUTANT(no_repair)) return;
-    if (follows_epoch_in_repair(now, flow.stream.id())) return;
+    if (follows_epoch_in_repair(now, flow)) return;
     // If we know the frontier of the source, we request nothing above it.
     const Repair::Claim* claim = repair.claim_of(repair.source);
     const bool is_bounded = claim != nullptr && claim->has(flow.stream.head());
     std::uint64_t last = is_bounded ? claim->highest : flow.stream.known();
     // We would refuse the parts of more events than we can put together.
-    if (flow.event_bytes > kFragmentBytesMax)
-        last = std::min(last,
-                        flow.stream.head() + flow.stream.waiting_count() + kAssembliesMax / 2 - 1);
+    if (flow.event_bytes > kFragmentBytesMax) {
+        const std::size_t room = kAssemblyBytesMax / 2 / assembly_cost(flow.event_bytes);
+        last = std::min(last, flow.stream.head() + flow.stream.waiting_count() + room - 1);
+    }
     const std::vector<Part> parts =
         flow.stream.missing(last, repair.room(load_), repair.in_flight());
     if (parts.empty()) return;

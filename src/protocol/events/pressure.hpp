@@ -7,6 +7,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "protocol/limits.hpp"
 
 // Back-pressure: a member that gets a stream more slowly than it is published reports it, and the
 // publisher slows down. `Events` sends the reports (events_pressure.cpp); this file evaluates them.
@@ -43,6 +44,30 @@ private:
     std::optional<Instant> sampled_at_;
     std::uint64_t missing_ = 0;
     std::uint64_t arrived_ = 0;
+};
+
+/// The mean size of the latest events of a stream, with which a backlog of events becomes bytes.
+class MeanEventSize {
+public:
+    void add(std::size_t bytes, std::uint32_t count) {
+        bytes_ += static_cast<double>(bytes);
+        count_ += count;
+        if (bytes_ < kMemoryBytes) return;
+        bytes_ /= 2;
+        count_ /= 2;
+    }
+    /// Nothing before the first event.
+    [[nodiscard]] std::optional<std::size_t> bytes() const {
+        if (count_ == 0) return std::nullopt;
+        return static_cast<std::size_t>(bytes_ / count_);
+    }
+
+private:
+    /// Twice the backlog that is reported, so that the mean is that of about as many events.
+    static constexpr double kMemoryBytes = 4 * kWindowBytesMax;
+
+    double bytes_ = 0;
+    double count_ = 0;
 };
 
 /// The rate at which a publisher may publish. There is no limit until a report names a member that

@@ -68,10 +68,11 @@ Stream::Verdict Stream::accept(const wire::EventFragment& fragment, MemberId pus
 
 bool Stream::has_room(const wire::EventFragment& fragment, const Load& load) const {
     const bool is_head = fragment.sequence.value() == head();
-    // Half of the assemblies are reserved for heads. Otherwise events that wait for a head could
-    // take the space that the head needs.
-    const std::size_t assemblies_max = is_head ? kAssembliesMax : kAssembliesMax / 2;
-    if (fragment.count > 1 && load.assemblies >= assemblies_max) return false;
+    // Half of the room is reserved for heads. Otherwise events that wait for a head could take the
+    // space that the head needs.
+    const std::size_t room = is_head ? kAssemblyBytesMax : kAssemblyBytesMax / 2;
+    if (fragment.count > 1 && load.assembly_bytes + assembly_cost(fragment.total_bytes) > room)
+        return false;
     return is_head || load.waiting_bytes + fragment.total_bytes <= kWaitingBytesMax;
 }
 
@@ -81,7 +82,7 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
     auto found = assemblies_.find(sequence);
     if (found == assemblies_.end()) {
         if (!has_room(fragment, load)) return Verdict::full;
-        ++load.assemblies;
+        load.assembly_bytes += assembly_cost(fragment.total_bytes);
         Assembly assembly{fragment.published_at,
                           fragment.topic,
                           blank_entry(fragment),
@@ -116,7 +117,7 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
     completed.pushed_by = assembly.pushed_by;
     completed.run = keep(fragment, pool.make(std::move(assembly.bytes), 1), assembly.hops, load);
     assemblies_.erase(found);
-    --load.assemblies;
+    load.assembly_bytes -= assembly_cost(fragment.total_bytes);
     return Verdict::complete;
 }
 
@@ -165,21 +166,24 @@ void Stream::give_up(std::uint64_t last, Load& load) {
 
 void Stream::drop_assemblies(std::uint64_t last, Load& load) {
     const auto end = assemblies_.upper_bound(last);
-    load.assemblies -= static_cast<std::size_t>(std::distance(assemblies_.begin(), end));
+    for (auto each = assemblies_.begin(); each != end; ++each) {
+        const Assembly& assembly = each->second;
+        load.assembly_bytes -=
+            assembly_cost(assembly.bytes.size() - BatchEntry::kHeadBytes - assembly.topic.size());
+    }
     assemblies_.erase(assemblies_.begin(), end);
 }
 
 std::optional<Stream::Ready> Stream::take(Load& load) {
     const auto first = waiting_.begin();
-    const bool has_head =
-        first != waiting_.end() && (first->first == head() || GV_MUTANT(deliver_out_of_order));
-    if (lost_to_ >= next_ && (has_head || lost_to_ >= known_)) {
+    const bool is_ready = has_head() || (!waiting_.empty() && GV_MUTANT(deliver_out_of_order));
+    if (lost_to_ >= next_ && (is_ready || lost_to_ >= known_)) {
         const Lost lost{next_, lost_to_};
         next_ = lost_to_ + 1;
         run_first_ = next_;
         if (!is_untold_) return lost;
     }
-    if (!has_head) return std::nullopt;
+    if (!is_ready) return std::nullopt;
     SharedRun run = std::move(first->second);
     load.waiting_bytes -= cost_of(*run);
     spare_ = waiting_.extract(first);
@@ -195,9 +199,8 @@ void Stream::withdrawn(std::uint64_t sequence) {
 }
 
 void Stream::release(Load& load) {
-    load.assemblies -= assemblies_.size();
+    drop_assemblies(UINT64_MAX, load);
     for (const auto& [sequence, event] : waiting_) load.waiting_bytes -= cost_of(*event);
-    assemblies_.clear();
     waiting_.clear();
 }
 
@@ -234,8 +237,7 @@ std::vector<Part> Stream::missing(std::uint64_t last, std::size_t max,
 void Stream::check_invariants() const {
     assert(next_ > 0 && known_ + 1 >= next_ && lost_to_ <= std::max(known_, next_ - 1));
     assert(lowest() <= next_);
-    // Between two inputs the head is a hole: all events that were ready have been delivered.
-    assert(waiting_.empty() || waiting_.begin()->first > head());
+    assert(waiting_.empty() || waiting_.begin()->first >= head());
     assert(waiting_.empty() || waiting_.rbegin()->first <= known_);
     assert(assemblies_.empty() || assemblies_.begin()->first >= head());
     for (const auto& [sequence, assembly] : assemblies_) {

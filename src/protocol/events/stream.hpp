@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -28,7 +29,7 @@ struct Part {
 
 /// What all streams together hold in memory or have requested, for limits over all streams.
 struct Load {
-    std::size_t assemblies = 0;
+    std::size_t assembly_bytes = 0;  ///< By `assembly_cost`.
     std::size_t waiting_bytes = 0;
     std::size_t in_flight = 0;
 };
@@ -39,6 +40,11 @@ inline std::uint16_t fragment_count_of(std::size_t total_bytes) {
 }
 inline std::size_t fragment_bytes_of(std::size_t total_bytes, std::uint16_t index) {
     return wire::fragment_bytes(static_cast<std::uint32_t>(total_bytes), index);
+}
+/// What an incomplete event of `total_bytes` counts against kAssemblyBytesMax. The least cost
+/// covers its topic and its bookkeeping.
+inline std::size_t assembly_cost(std::size_t total_bytes) {
+    return std::max<std::size_t>(total_bytes, 4096);
 }
 /// Only the first fragment of a large event is pushed.
 inline bool is_large(std::size_t total_bytes) {
@@ -62,7 +68,7 @@ std::uint8_t hops_after(std::uint8_t hops);
 /// known), so that holes that are given up one after the other become one gap with the right
 /// limits. A stream decides nothing about time, sources or giving up: `Repair` and `Events` do.
 ///
-/// Memory: kWaitingBytesMax and kAssembliesMax over all streams (`Load`). Above that, new events
+/// Memory: kWaitingBytesMax and kAssemblyBytesMax over all streams (`Load`). Above that, new events
 /// are refused, except for the head, because all others wait for it. Refused events are requested
 /// again.
 class Stream {
@@ -117,9 +123,13 @@ public:
     [[nodiscard]] std::uint64_t known() const { return known_; }
     /// Whole events behind the first hole.
     [[nodiscard]] std::size_t waiting_count() const { return waiting_.size(); }
-    /// There is at least one hole.
+    /// The event at the head is here, and was not taken yet.
+    [[nodiscard]] bool has_head() const {
+        return !waiting_.empty() && waiting_.begin()->first == head();
+    }
+    /// There is at least one hole, or an event that was not taken yet.
     [[nodiscard]] bool is_behind() const { return head() <= known_; }
-    /// Last sequence of the hole at the head. Only while behind.
+    /// Last sequence of the hole at the head. Only while behind, and without `has_head`.
     [[nodiscard]] std::uint64_t hole_end() const;
     /// The events that we offer to others: [lowest, highest], empty if lowest is highest + 1.
     [[nodiscard]] std::uint64_t highest() const { return next_ - 1; }

@@ -127,6 +127,39 @@ TEST(StreamEnds, a_backlog_of_several_epochs_keeps_its_order_although_it_cannot_
     EXPECT_EQ(f.events->counters().pressure_told, 0U);
 }
 
+TEST(StreamEnds, one_mark_precedes_the_events_that_overtake_an_epoch_which_has_stopped) {
+    Fixture f;
+    const wire::StreamId next{kPublisher, Epoch(2)};
+    f.hear(at(100s), MemberId(3), frontier(1, 2));
+    f.hear(at(100s), kPublisher, fragment(1, next));
+    f.advance_to(at(101s));
+    f.hear(at(101s), MemberId(3), fragment(1));
+    f.advance_to(at(101s) + f.config.causal_patience - 1ms);
+    EXPECT_EQ(f.delivered.size(), 1U);
+    EXPECT_FALSE(f.events->poll_mark());
+    f.advance_to(at(101s) + f.config.causal_patience);
+    EXPECT_EQ(f.delivered.size(), 2U);
+    const StreamMark mark = f.events->poll_mark().value();
+    EXPECT_EQ(mark.kind, StreamMark::Kind::broken);
+    EXPECT_EQ(mark.stream, kStream);
+    f.hear(at(101s) + f.config.causal_patience, kPublisher, fragment(2, next));
+    EXPECT_EQ(f.delivered.size(), 3U);
+    EXPECT_FALSE(f.events->poll_mark());
+}
+
+TEST(StreamEnds, events_that_wait_for_an_epoch_leave_it_half_of_the_room) {
+    Fixture f;
+    f.hear(at(100s), MemberId(3), frontier(1, 2));
+    std::uint64_t count = 0;
+    while (f.events->counters().deferred == 0)
+        f.events->handle(at(100s), kPublisher, fragment(++count, {kPublisher, Epoch(2)}));
+    EXPECT_LE(count, kWaitingBytesMax / 2 / kEventOverheadBytes);
+    EXPECT_GT(count, kCausalWaitingMax);
+    for (const std::uint64_t sequence : {2U, 1U}) f.hear(at(100s), MemberId(3), fragment(sequence));
+    EXPECT_EQ(f.delivered.size(), 2 + count - 1);
+    EXPECT_TRUE(std::ranges::is_sorted(f.delivered, {}, &protocol::Run::stream));
+}
+
 TEST(StreamEnds, an_epoch_that_nobody_sends_delays_the_repair_of_the_next_only_for_the_patience) {
     Fixture f;
     const wire::StreamId next{kPublisher, Epoch(2)};

@@ -18,7 +18,7 @@ struct StreamMark {
     enum class Kind : std::uint8_t {
         expired,  ///< No member retained the events up to `last` when we met the stream.
         ended,    ///< The same, and the publisher has said where the stream ended.
-        broken,   ///< The publisher has restarted, and does not know what its last event was.
+        broken,   ///< The publisher has restarted, and its last events are unknown or overtaken.
     };
     Kind kind = Kind::expired;
     wire::StreamId stream;
@@ -49,6 +49,10 @@ public:
     void expect_start(wire::StreamId stream);
     /// Emits `mark`, with what is known of its end, unless it covers no event.
     void report(StreamMark mark);
+    /// Emits a mark that says only that events of `stream` may be lost or late.
+    void report_break(wire::StreamId stream, Instant now) {
+        outbox_.push_back(StreamMark{StreamMark::Kind::broken, stream, 0, now});
+    }
     /// All events up to the end were delivered or reported.
     void reach_end(wire::StreamId stream) { ends_.erase(stream); }
 

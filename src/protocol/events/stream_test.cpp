@@ -136,7 +136,7 @@ TEST(Stream, assembles_fragments_in_any_order) {
     EXPECT_EQ(f.feed(fragment(1, total, 2)), Verdict::partial);
     EXPECT_EQ(f.feed(fragment(1, total, 0)), Verdict::partial);
     EXPECT_EQ(f.feed(fragment(1, total, 0)), Verdict::duplicate);
-    EXPECT_EQ(f.load.assemblies, 1U);
+    EXPECT_EQ(f.load.assembly_bytes, assembly_cost(total));
     Stream::Completed whole;
     EXPECT_EQ(f.stream.accept(fragment(1, total, 1), kNobody, f.load, f.pool, whole),
               Verdict::complete);
@@ -147,7 +147,7 @@ TEST(Stream, assembles_fragments_in_any_order) {
     EXPECT_EQ(payload[0], 0);
     EXPECT_EQ(payload[kFragmentBytesMax], 1);
     EXPECT_EQ(payload.back(), 2);
-    EXPECT_EQ(f.load.assemblies, 0U);
+    EXPECT_EQ(f.load.assembly_bytes, 0U);
     EXPECT_EQ(f.take(), "1");
 }
 
@@ -179,12 +179,13 @@ TEST(Stream, fragments_at_odds_with_the_known_ones_are_refused) {
 
 TEST(Stream, one_assembly_above_the_limit_is_refused_and_half_is_kept_for_heads) {
     Fixture f;
-    for (std::uint64_t sequence = 2; sequence <= 1 + kAssembliesMax / 2; ++sequence) {
+    const std::uint64_t count = kAssemblyBytesMax / 2 / assembly_cost(2000);
+    for (std::uint64_t sequence = 2; sequence <= 1 + count; ++sequence) {
         EXPECT_EQ(f.feed(fragment(sequence, 2000, 0)), Verdict::partial);
     }
-    EXPECT_EQ(f.feed(fragment(100, 2000, 0)), Verdict::full);
+    EXPECT_EQ(f.feed(fragment(2 + count, 2000, 0)), Verdict::full);
     EXPECT_EQ(f.feed(fragment(1, 2000, 0)), Verdict::partial);
-    f.load.assemblies = kAssembliesMax;
+    f.load.assembly_bytes = kAssemblyBytesMax - assembly_cost(2000) + 1;
     Stream other(kStream, 1, Stream::Start::told);
     Stream::Completed whole;
     other.learn(1);
@@ -205,7 +206,7 @@ TEST(Stream, giving_up_drops_what_was_assembled) {
     f.feed(fragment(1, 2000, 0));
     f.feed(fragment(3, 5));
     f.stream.give_up(2, f.load);
-    EXPECT_EQ(f.load.assemblies, 0U);
+    EXPECT_EQ(f.load.assembly_bytes, 0U);
     EXPECT_EQ(f.take(), "[1-2] 3");
 }
 

@@ -195,7 +195,7 @@ void FeedClient::review(Instant now, MemberId id, Source& source) {
         if (is_silent && (is_behind || feed.is_stopping)) {
             has_stalled = true;
             request_stop(now, id, number, feed);
-            outbox_.push(Ended{id, feed.stream});
+            outbox_.push(Ended{.source = id, .stream = feed.stream, .has_stalled = true});
             each = source.feeds.erase(each);
             continue;
         }

@@ -21,8 +21,8 @@ namespace grapevine::protocol {
 ///
 /// A datagram is one input of all machines for a kilobyte, while a run is one for up to 128. So a
 /// receiver asks for a busy stream: "send it from this sequence on". That subscription is a *feed*.
-/// `Events` decides which streams are worth one, and from whom. This machine opens the connections,
-/// puts the runs together, and decides when a feed ends:
+/// `Events` decides which streams are worth one, from whom, and whether datagrams would be faster
+/// (feed_trial.hpp). This machine opens the connections, puts the runs together, and ends feeds:
 ///
 ///     the source sends `FeedEnd`                     ended, with the source's frontier
 ///     the connection ends, or breaks the format      ended; the source is avoided for a while
@@ -52,6 +52,7 @@ public:
         MemberId source;
         wire::StreamId stream;
         std::optional<wire::EventFrontier::Item> frontier{};  ///< If the source has sent it.
+        bool has_stalled = false;
     };
     using Action = std::variant<OpenLink, SendOnLink, CloseLink, Ready, Received, Ended>;
 

@@ -23,6 +23,10 @@ struct FeedAbandoned {
     MemberId member;
     wire::StreamId stream;
 };
+/// We have new events of `stream` for its feeds, although our own subscribers still wait for them.
+struct FeedAdvanced {
+    wire::StreamId stream;
+};
 
 /// Questions about the connections of the node.
 struct FeedChecks {

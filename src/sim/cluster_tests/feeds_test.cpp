@@ -123,10 +123,11 @@ TEST(Feeds, a_source_without_the_position_causes_one_gap_and_the_rest_arrives) {
 TEST(Feeds, a_thin_connection_still_slows_its_publisher) {
     Group group(feed_world(Layout::star, 1));
     publish_busily(group.world, 0, 200ms);
-    group.world.connections().faults().bytes_per_second = 500'000;
+    group.world.connections().faults().bytes_per_second = protocol::FeedTrial::kFastRate * 9 / 8;
     // The backlog exceeds two windows after 1.2 s, and a report takes two samples after that.
-    publish_busily(group.world, 0, 3s);
+    publish_busily(group.world, 0, 3s, 2);
     EXPECT_EQ(group.served(), 4U);
+    EXPECT_EQ(group.events(1).feed_yields, 0U) << "a fast feed may stay behind";
     EXPECT_GT(group.events(0).pressure_heard, 0U);
     EXPECT_GT(group.world.publish_at(0), group.world.clock(0));
 }
@@ -139,6 +140,55 @@ TEST(Feeds, a_backlog_below_two_windows_does_not_slow_the_publisher) {
     group.world.run_for(5s);
     EXPECT_EQ(group.events(0).pressure_heard, 0U);
     group.expect_all(count);
+}
+
+TEST(Feeds, a_large_event_among_small_ones_does_not_make_a_backlog_look_larger) {
+    Group group(feed_world(Layout::star, 1));
+    World& world = group.world;
+    publish_busily(world, 0, 200ms, 2);
+    world.connections().faults().bytes_per_second = 5'000'000;
+    // Large events are most of the bytes, so most samples follow one of them.
+    for (int step = 0; step < 200; ++step) {
+        world.publish_batch(0, numbered_batch(100, 8));
+        ASSERT_TRUE(world.publish(0, "t", Bytes(58'000)));
+        world.run_for(10ms);
+    }
+    world.publish_batch(0, numbered_batch(100, 8));
+    EXPECT_EQ(group.served(), 4U);
+    EXPECT_EQ(group.events(0).pressure_heard, 0U);
+}
+
+TEST(Feeds, a_slow_feed_returns_if_datagrams_are_slower_and_only_then_is_its_rate_reported) {
+    Group group(world_config(2, protocol::Profile::lan, 1));
+    World& world = group.world;
+    std::uint64_t count = publish_busily(world, 0, 200ms);
+    world.connections().faults().bytes_per_second = 1'000'000;
+    NetworkConfig thin = world.network().config();
+    thin.delay_min = 10ms;
+    thin.link_capacity = 4;
+    world.network().configure(thin);
+    count += publish_busily(world, 0, 1s, 2);
+    EXPECT_EQ(group.events(0).pressure_heard, 0U);
+    count += publish_busily(world, 0, 2s);
+    EXPECT_EQ(group.events(1).feed_yields, 1U);
+    EXPECT_EQ(group.served(), 1U);
+    EXPECT_GT(group.events(0).pressure_heard, 0U);
+    world.run_for(3s);
+    EXPECT_EQ(group.events(1).feed_yields, 1U);
+    EXPECT_EQ(group.served(), 1U);
+}
+
+TEST(Feeds, an_event_whose_dependency_is_lost_delays_a_feed_only_for_the_patience) {
+    Group group(feed_world(Layout::star, 1));
+    World& world = group.world;
+    std::uint64_t count = publish_busily(world, 0, 200ms);
+    const protocol::EventKey lost{{MemberId(0xaa), Epoch(1)}, EventSequence(1)};
+    ASSERT_TRUE(world.command(0, "publish", [&](overlay::Overlay& overlay, Instant now) {
+        return overlay.node(now)->publish(now, WallTime{1}, "t", {}, {.after = {lost}});
+    }));
+    count += 1 + publish_busily(world, 0, world.config().protocol.causal_patience + 20ms);
+    group.expect_all(count);
+    EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
 }
 
 TEST(Feeds, a_publisher_that_stops_first_hands_over_the_events_of_its_channels) {
@@ -183,6 +233,14 @@ TEST(Feeds, old_members_get_live_runs_from_their_relays) {
 
 TEST(Feeds, datagrams_take_over_from_a_stalled_connection) {
     for_each_seed(6, [](std::uint64_t seed) { EXPECT_EQ(stalled_feeds(seed), ""); });
+}
+
+TEST(Feeds, a_connection_that_trickles_or_carries_only_small_writes_yields_ever_more_rarely) {
+    for_each_seed(6, [](std::uint64_t seed) { EXPECT_EQ(slow_feeds(seed), ""); });
+}
+
+TEST(Feeds, a_restart_of_the_publisher_keeps_the_order_for_a_host_that_is_seconds_behind) {
+    for_each_seed(6, [](std::uint64_t seed) { EXPECT_EQ(restart_before_a_backlog(seed), ""); });
 }
 
 }  // namespace
