@@ -45,6 +45,7 @@ func awaitDelivery(all subscribers, sent int64, begun meter) []figure {
 		return figures
 	}
 	return append(figures, figure{"deaths", metric("deaths_total", daemons...)},
+		figure{"feeds_ended", metric("feed_(?:yields|failures)_total", daemons...)},
 		figure{"udp_dropped", numberIn("/proc/net/snmp", `Udp:(?: \d+){4} (\d+)`)})
 }
 
