@@ -609,7 +609,7 @@ need_for_steps() {
             pipeline-hosts) sections+=(clients roots provisioning) ;;
             bare) sections+=(roots) ;;
             deploys) sections+=(roots install) ;;
-            setup) sections+=(released roots install) ;;
+            setup) sections+=(released roots install setup) ;;
             install) sections+=(site package roots install) ;;
             arm) sections+=(site package roots install arm64 armhf) ;;
         esac
