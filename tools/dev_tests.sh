@@ -597,7 +597,8 @@ need_for_steps() {
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
-            mono | pipeline | calls | frameworks) sections+=(clients) ;;
+            mono | pipeline | calls) sections+=(clients) ;;
+            frameworks) sections+=(clients frameworks) ;;
             *libraries) sections+=(lint clients libraries) ;;
             old-programs) sections+=(clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;

@@ -18,7 +18,7 @@ guide_block() {
 }
 
 # choose CURRENT OLDEST
-choose() { if [[ $AGE == current ]]; then echo "$1"; else echo "$2"; fi; }
+choose() { if [[ $AGE == current ]]; then echo "${1//$'\n'/}"; else echo "$2"; fi; }
 
 install_node() {
     local library=git+file://$CLONE packages
@@ -37,7 +37,9 @@ install_node() {
     { guide_block js 1 && cat server_commands.js; } >server.js
     mkdir other
     echo '{"name": "other", "type": "module"}' >other/package.json
-    cp server.js commands.js other
+    cp commands.js other
+    # The other application has no name, so the adapter guesses one.
+    sed 's/{ name: "shop" }//' server.js >other/server.js
     guide_block js 2 >example.js
 }
 
@@ -51,14 +53,17 @@ install_python() {
         library=file://$(echo "$PWD"/*.whl)
     fi
     read -ra packages < <(choose \
-        'channels==4.3.2 django==5.2.20 daphne==4.2.3 openfeature-sdk==0.11.0' \
+        'channels==4.3.2 django==5.2.20 daphne==4.2.3 openfeature-sdk==0.11.0
+            channels-redis==4.3.0' \
         'channels==4.0.0 django==4.2.16 daphne==4.0.0 openfeature-sdk==0.8.0 msgpack==1.0.5')
     "${pip[@]}" install --quiet --no-compile "grapevine-client[channels,openfeature] @ $library" \
         "${packages[@]}"
-    cp -r "$HERE"/programs/{flags.py,commands.py,layer.py,shop} .
+    cp -r "$HERE"/programs/{*.py,shop} .
     guide_block python 1 >>shop/settings.py
     guide_block python 2 >shop/chat.py
     cp -r shop other
+    # The other project has no name, so the layer guesses one.
+    sed -i 's/, "CONFIG": {"name": "shop"}//' other/settings.py
     guide_block python 3 | sed "s/_and_wait(/$(choose _and_wait '')(/" >example.py
 }
 
