@@ -106,6 +106,7 @@ const std::vector<Example> kExamples = {
     {"putFollowedKeys", "/v1/overlays/a/sessions/ID/keys/1", R"({"prefix":"c"})"},
     {"putRegistration", "/v1/overlays/a/sessions/ID/registrations/1", R"({"name":"web"})"},
     {"putHandler", "/v1/overlays/a/sessions/ID/handlers/1", R"({"name":"disk"})"},
+    {"putWill", "/v1/overlays/a/sessions/ID/wills/1", R"({"topic":"t","payload":"gone"})"},
     {"erasePart", "/v1/overlays/a/sessions/ID/parts/1", ""},
     {"runSql", "/v1/overlays/a/sql", R"({"sql":"select 1"})"},
     {"listAggregates", "/v1/overlays/a/aggregates", ""},

@@ -28,6 +28,7 @@ std::span<const Removal> removals() {
         Removal{"putLookup", nothing},
         Removal{"putFollowedKeys", nothing},
         Removal{"putHandler", nothing},
+        Removal{"putWill", nothing},
         Removal{"runSql", nothing},
         Removal{"confirmService", nothing},
         Removal{"reportApplied", nothing},

@@ -10,5 +10,8 @@ inline constexpr std::size_t kFollowedKeysMax = 10'000;
 /// Their entries as JSON. They are one item, so this is half of `kSocketUnsentBytesMax`.
 /// At the limit: the same.
 inline constexpr std::size_t kFollowedBytesMax = std::size_t{4} * 1024 * 1024;
+/// The payload of the event that a session leaves with its daemon. It only has to name a process.
+/// At the limit: refused.
+inline constexpr std::size_t kWillBytesMax = 1024;
 
 }  // namespace grapevine

@@ -37,6 +37,7 @@ void Session::start() {
         if (!self) return;
         is_closed_ = true;
         const auto ended = std::exchange(parts_, {});
+        for (const auto& [name, part] : ended) part->on_disconnected();
     });
 }
 

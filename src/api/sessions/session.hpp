@@ -15,7 +15,8 @@ namespace grapevine::api {
 /// A library takes its lists for stale after three of these.
 inline constexpr std::chrono::milliseconds kSessionHeartbeatPeriod(2000);
 
-/// One thing that a session carries: a subscription, a lookup, a registration or a query handler.
+/// One thing that a session carries: a subscription, a lookup, a registration, a query handler or a
+/// will.
 class SessionPart {
 public:
     virtual ~SessionPart() = default;
@@ -28,6 +29,8 @@ public:
     virtual void advance() {}
     /// What its client should still get when the daemon ends the session.
     [[nodiscard]] virtual std::string last_items() { return {}; }
+    /// The connection has ended, and the daemon has not ended the session before.
+    virtual void on_disconnected() {}
     /// The id of the instance that it holds; or empty.
     [[nodiscard]] virtual std::string_view held_instance() const { return {}; }
 };

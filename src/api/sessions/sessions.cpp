@@ -2,10 +2,12 @@
 
 #include "api/asking.hpp"
 #include "api/audit/audited_calls.hpp"
+#include "api/sessions/limits.hpp"
 #include "api/sessions/session.hpp"
 #include "api/sessions/session_keys.hpp"
 #include "api/sessions/session_lookup.hpp"
 #include "api/sessions/session_subscription.hpp"
+#include "control/services_lookup.hpp"
 
 // Sessions: one stream for all that an application follows and holds.
 namespace grapevine::api {
@@ -48,6 +50,18 @@ struct HandlerBody {
 void add_fields(BodyFields& from, HandlerBody& body) {
     from.name("HandlerBody");
     from.add("name", body.name, {.about = "Of the queries to answer.", .example = R"("disk")"});
+}
+
+struct WillBody {
+    std::string topic;
+    std::string payload;
+};
+void add_fields(BodyFields& from, WillBody& body) {
+    from.name("WillBody");
+    from.add("topic", body.topic, {.min = 1, .max = kTopicBytesMax, .example = R"("web.gone")"});
+    from.check(check_topic(body.topic, "topic"));
+    from.add_optional("payload", body.payload, {.about = "Text; at most 1 KiB."});
+    from.check(check_size("payload", body.payload.size(), kWillBytesMax));
 }
 
 struct FollowBody {
@@ -106,6 +120,23 @@ boost::json::object session_item_schema(Schemas& schemas) {
 
 struct HandlerPart final : SessionPart {
     std::shared_ptr<void> serving;
+};
+
+/// An event that reports the end of a program, as the will of MQTT does. A session that the daemon
+/// ends publishes none. That covers a stop of the daemon, and a token that has lost its rights.
+struct WillPart final : SessionPart {
+    WillPart(control::Control& its_control, std::string its_overlay, control::Publish its_event)
+        : control(its_control), overlay(std::move(its_overlay)), event(std::move(its_event)) {}
+
+    void on_disconnected() override {
+        // No client is left to get a refusal. A will is also lost with its host, so its readers
+        // need another sign of the end anyway.
+        control.publish(overlay, std::move(event), [](const Outcome<control::PublishReceipt>&) {});
+    }
+
+    control::Control& control;
+    std::string overlay;
+    control::Publish event;
 };
 
 struct RegistrationPart final : SessionPart {
@@ -206,6 +237,17 @@ Outcome<void> put_handler(Service& service, const Call& call) {
     const auto part = std::make_shared<HandlerPart>();
     part->serving = GV_TRY(service.control().serve(session->overlay(), body.name, pass_on));
     session->put(name, part);
+    return {};
+}
+
+Outcome<void> put_will(Service& service, const Call& call) {
+    auto body = GV_TRY(decode<WillBody>(call.request.body));
+    GV_TRY_VOID(call.caller.limits().permit_topic(body.topic));
+    const auto session = GV_TRY(session_with_room(service, call));
+    control::Publish event{std::move(body.topic), Bytes(body.payload.begin(), body.payload.end())};
+    session->put(
+        call.path_value("part"),
+        std::make_shared<WillPart>(service.control(), session->overlay(), std::move(event)));
     return {};
 }
 
@@ -335,6 +377,12 @@ Routes session_routes() {
               Access::publish, handle_put_part<put_handler>)
             .about("Receive queries in a session", "Answer them with answerQuery.")
             .takes<HandlerBody>(),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/wills/{part}", "putWill",
+              Access::publish, handle_put_part<put_will>)
+            .about("Leave an event for the end of a session",
+                   "The daemon publishes it when the connection ends, but not if it has ended the "
+                   "session itself. Withdraw it with erasePart.")
+            .takes<WillBody>(),
         Route("DELETE /v1/overlays/{overlay}/sessions/{session}/parts/{part}", "erasePart",
               Access::any, handle_erase_part)
             .about("End a part of a session",

@@ -1,9 +1,11 @@
 #include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <deque>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 #include <sstream>
 
+#include "api/sessions/limits.hpp"
 #include "api/sessions/session.hpp"
 #include "api/testing/bench.hpp"
 #include "api/testing/schema_check.hpp"
@@ -188,6 +190,70 @@ TEST_F(Sessions, parts_have_a_limit) {
 TEST_F(Sessions, only_its_token_can_change_a_session) {
     const std::string other = bench.tokens.make({Scope::admin});
     EXPECT_EQ(bench.ask_as(other, "DELETE", path + "parts/1")->response->status, 404);
+}
+
+struct Wills : Sessions {
+    int put_will(const std::string& payload, const std::string& topic = "gone") {
+        const json::object body{{"topic", topic}, {"payload", payload}};
+        return bench.ask_as(token, "PUT", path + "wills/1", json::serialize(body))
+            ->response->status;
+    }
+    /// Opens the session with a token that may publish only `gone`, and returns the token's id.
+    std::string open_with_token() {
+        const auto made =
+            bench.tokens.book.create("", {Scope::publish}, {"*"}, {}, {.topics = {"gone"}}).value();
+        token = made.token;
+        stream = bench.ask_as(token, "POST", "/v1/overlays/a/sessions")->stream;
+        path = "/v1/overlays/a/sessions/" + take("id").at(0) + "/";
+        return made.entry.id;
+    }
+    /// Ends the connection, and returns the payloads of all events.
+    Texts published() {
+        stream->disconnect();
+        Texts payloads;
+        for (const std::any& each : bench.control.asked) {
+            if (const auto* const event = std::any_cast<control::Publish>(&each))
+                payloads.emplace_back(as_text(event->payload));
+        }
+        return payloads;
+    }
+
+    std::string token = bench.root;
+};
+
+TEST_F(Wills, the_last_one_is_published_once_when_the_connection_ends) {
+    EXPECT_EQ(put_will("first"), 204);
+    EXPECT_EQ(put_will("second"), 204);
+    EXPECT_EQ(published(), Texts{"second"});
+    EXPECT_EQ(published(), Texts{"second"});
+}
+
+TEST_F(Wills, one_that_is_withdrawn_is_not_published) {
+    put_will("first");
+    bench.ask("DELETE", path + "parts/1");
+    EXPECT_EQ(published(), Texts{});
+}
+
+TEST_F(Wills, a_daemon_that_stops_publishes_none) {
+    put_will("first");
+    bench.api.close_streams();
+    EXPECT_EQ(published(), Texts{});
+}
+
+TEST_F(Wills, a_payload_above_the_limit_or_a_forbidden_topic_leaves_the_earlier_will) {
+    open_with_token();
+    const std::string longest(kWillBytesMax, 'x');
+    EXPECT_EQ(put_will(longest), 204);
+    EXPECT_GE(put_will(longest + "x"), 400);
+    EXPECT_EQ(put_will("other", "other"), 403);
+    EXPECT_EQ(published(), Texts{longest});
+}
+
+TEST_F(Wills, a_deleted_token_publishes_none) {
+    const std::string id = open_with_token();
+    EXPECT_EQ(put_will("first"), 204);
+    EXPECT_EQ(bench.ask("DELETE", "/v1/tokens/" + id)->response->status, 204);
+    EXPECT_EQ(published(), Texts{});
 }
 
 TEST_F(Sessions, all_parts_end_with_the_connection) {
