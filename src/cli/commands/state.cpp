@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/large_sets.hpp"
 #include "cli/state_dump.hpp"
@@ -94,7 +95,27 @@ struct StatePut : StateCommand {
         if (ttl.is_given()) body["ttl_ms"] = ttl.ms();
         std::string target = path();
         if (*must_be_new || !version->empty()) add_query(target, "version", *version);
-        return print(GV_TRY(remote.send("PUT", target, body)));
+        const bool ends_switch = key->starts_with("flags/") && !is_boolean(bytes) && has_boolean();
+        const json::value stored = GV_TRY(remote.send("PUT", target, body));
+        if (ends_switch) {
+            console.err << fmt::format(
+                "warning: '{}' was true or false, and programs that read it as a switch now get "
+                "their default; to switch it, put true or false\n",
+                safe_text(*key));
+        }
+        return print(stored);
+    }
+
+private:
+    /// As the providers of OpenFeature read it.
+    static bool is_boolean(std::string_view text) {
+        const std::string word = to_lower(trim(text, " \t\r\n"));
+        return word == "true" || word == "false";
+    }
+    /// False also if the key cannot be read, which must not prevent the write.
+    bool has_boolean() {
+        const auto entry = remote.get(path());
+        return entry && is_boolean(text_at(*entry, "value"));
     }
 };
 
