@@ -156,6 +156,19 @@ def test_a_refused_setting_is_taken_back_without_a_restart(site: Pair) -> None:
                 "grapevine members --status alive | grep beta | grep -vc refused", "1")
 
 
+def test_a_setting_with_which_the_daemon_does_not_start_is_taken_back(site: Pair) -> None:
+    alpha, beta = site
+    play(beta)
+    before = beta.run(f"sha256sum {CONFIG}; systemctl is-active grapevine")
+    settings = "start_patience = '0s'\nhttp.bind = '198.51.100.1:9470'\n"  # Not this host's.
+    edit = f"(printf %s {shlex.quote(settings)}; cat {CONFIG}) > /srv/new; cat /srv/new > {CONFIG}"
+    beta.refuses("the cookbook fails", apply_with_cookbook(beta, edit), "previous file is back")
+    check(beta.run(f"sha256sum {CONFIG}; systemctl is-active grapevine") == before, "and restores")
+    check_fails("the role fails", "previous file is back", beta, settings=settings)
+    check(beta.run(f"sha256sum {CONFIG}; systemctl is-active grapevine") == before, "and restores")
+    alpha.shows("the host is a member", "grapevine members --status alive | grep -c beta", "1")
+
+
 def test_a_bad_service_file_does_not_stop_a_change_of_settings(site: Pair) -> None:
     _, beta = site
     spoil = "echo 'prot = 1' > /etc/grapevine/services.d/shop.toml"

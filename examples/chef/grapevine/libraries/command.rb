@@ -40,8 +40,22 @@ module GrapevineCommand
       return if JSON.parse(output).fetch('keys_needing_restart').empty?
     end
 
+    restart(restore)
+  end
+
+  # Only a start shows that a new port of the API is taken. The daemon must not stay down for that.
+  def restart(restore)
     errors, status = Open3.capture2e('systemctl', 'restart', 'grapevine')
-    raise "The daemon has not restarted:\n#{errors}" unless status.success?
+    return if status.success?
+
+    message = "The daemon has not restarted:\n#{errors}"
+    raise message unless restore
+
+    restore.call
+    Open3.capture2e('systemctl', 'reset-failed', 'grapevine')
+    errors, status = Open3.capture2e('systemctl', 'restart', 'grapevine')
+    message += 'The previous file is back.'
+    raise status.success? ? message : "#{message} Its start has failed too:\n#{errors}"
   end
 
   # A reload also fails for a bad service file, which the recipe corrects later.

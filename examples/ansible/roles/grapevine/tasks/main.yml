@@ -87,6 +87,9 @@
 # A restart with a refused file would take the host out of its overlay.
 - name: Take a refused configuration back
   ansible.builtin.include_tasks: restore.yml
+  vars:
+    grapevine_reason: "{{ grapevine_reloading.stderr }}"
+    grapevine_recovery: grapevine reload
   when:
     - grapevine_info is not skipped
     - >-
@@ -105,6 +108,16 @@
     grapevine_needs_restart: >-
       {{ grapevine_reloading is not skipped and (grapevine_reloading.rc in [2, 3, 4, 5] or
          (grapevine_reloading.stdout | from_json).keys_needing_restart | length > 0) }}
+  register: grapevine_starting
+  ignore_errors: "{{ grapevine_configuration is changed and not ansible_check_mode }}"
+
+# Only a start shows that a new port of the API is taken. The daemon must not stay down for that.
+- name: Take back a configuration with which the daemon does not start
+  ansible.builtin.include_tasks: restore.yml
+  vars:
+    grapevine_reason: "{{ grapevine_starting.msg }}"
+    grapevine_recovery: systemctl reset-failed grapevine; systemctl restart grapevine
+  when: grapevine_starting is failed
 
 - name: Ask whether the host is a member
   ansible.builtin.command: grapevine admission --overlay {{ grapevine_overlay | quote }} --json

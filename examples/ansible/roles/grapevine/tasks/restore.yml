@@ -16,8 +16,8 @@
   when: not grapevine_file.stat.exists
 
 # The daemon may have applied a part of the refused file.
-- name: Reload the previous configuration
-  ansible.builtin.command: grapevine reload
+- name: Apply the previous configuration
+  ansible.builtin.shell: "{{ grapevine_recovery }}"
   register: grapevine_restoring
   changed_when: true
   failed_when: false
@@ -25,5 +25,5 @@
 - name: Show why the daemon has refused the configuration
   ansible.builtin.fail:
     msg: >-
-      {{ grapevine_reloading.stderr }} The previous file is back.
-      {{ 'Its reload has failed too: ' ~ grapevine_restoring.stderr if grapevine_restoring.rc else '' }}
+      {{ grapevine_reason }} The previous file is back.
+      {{ 'It has failed too: ' ~ grapevine_restoring.stderr if grapevine_restoring.rc else '' }}
