@@ -114,7 +114,8 @@ void FeedLinks::log(const protocol::FeedOutrun& outrun) {
     runtime::log::info(
         "overlay",
         "'{}': the path from {} is bad for TCP: it brought {} kB of events a second, and datagrams "
-        "{}, so datagrams take over for now. The likely causes are lost packets or a wrong MTU",
+        "{}, so datagrams take over for now. The likely causes are lost packets or a wrong MTU. If "
+        "you cannot repair that, set 'feeds' to off on this host",
         pump_.overlay.settings().name, member->record->name, outrun.feed_rate / 1000,
         outrun.datagram_rate / 1000);
 }

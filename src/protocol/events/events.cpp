@@ -40,6 +40,15 @@ Arrival arrival_of(const wire::EventFragment& fragment, MemberId from) {
             is_large(fragment.total_bytes)};
 }
 
+/// Other members push copies, and the parts of the newest event may have been under way already.
+RequestWindow::Sample sample_of(const wire::EventFragment& fragment, MemberId from,
+                                const Repair& repair, const Stream& stream) {
+    const bool is_newest = fragment.sequence.value() == stream.known();
+    const bool may_be_pushed =
+        from != repair.source || (is_newest && !is_large(fragment.total_bytes));
+    return may_be_pushed ? RequestWindow::Sample::ambiguous : RequestWindow::Sample::certain;
+}
+
 /// Checks that the fields of a fragment fit together. The decoder has only checked lengths.
 bool is_consistent(const wire::EventFragment& fragment) {
     if (fragment.stream.publisher == kNobody || fragment.sequence == EventSequence{}) return false;
@@ -212,7 +221,9 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
         ++counters_.deferred;
         return settle(now, *flow);
     }
-    const bool was_asked = flow->repair.arrived(now, {sequence, fragment.index}, load_);
+    const bool was_asked =
+        flow->repair.arrived(now, {sequence, fragment.index}, load_,
+                             sample_of(fragment, from, flow->repair, flow->stream));
     Stream::Completed whole;
     const MemberId pushed_by = was_asked ? kNobody : from;
     switch (flow->stream.accept(fragment, pushed_by, load_, retention_.pool(), whole)) {
@@ -506,6 +517,8 @@ void Events::advance(Instant now) {
     follow_ends(now);
     while (!timers_.empty() && timers_.begin()->first <= now) {
         Flow& flow = flows_.at(timers_.begin()->second);
+        // A pause of this member says nothing about its feed.
+        if (now - flow.due > config_.frontier_interval / 4) flow.trial.restart_sample(now);
         schedule(flow, kNever);
         repair(now, flow);
         assert(flow.due > now);

@@ -128,8 +128,7 @@ void Events::yield_feed(Instant now, const wire::StreamId& stream, MemberId sour
     ++counters_.feed_yields;
     flow->trial.yield(now, config_.frontier_interval, source, flow->stream.known());
     flow->backlog = {};
-    // The round trip may have changed, or a pushed part that we had just requested may have made it
-    // look shorter. The window would take the difference for a queue, and stay at its least size.
+    // The round trip may have risen, and the window would take that for a queue.
     flow->repair.window = {};
 }
 

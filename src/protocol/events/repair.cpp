@@ -50,10 +50,11 @@ void Repair::asked(Instant now, const Part& part, Load& load) {
     load.in_flight += buffered();
 }
 
-bool Repair::arrived(Instant now, const Part& part, Load& load) {
+bool Repair::arrived(Instant now, const Part& part, Load& load, RequestWindow::Sample sample) {
     const auto request = in_flight_.find(part);
     if (request == in_flight_.end()) return false;
-    window.arrived(now - request->second);
+    window.arrived(now - request->second,
+                   part <= expired_ ? RequestWindow::Sample::ambiguous : sample);
     load.in_flight -= buffered();
     in_flight_.erase(request);
     load.in_flight += buffered();
@@ -62,8 +63,11 @@ bool Repair::arrived(Instant now, const Part& part, Load& load) {
 
 void Repair::expire(Instant limit, Load& load) {
     load.in_flight -= buffered();
-    if (std::erase_if(in_flight_, [limit](const auto& entry) { return entry.second <= limit; }) > 0)
-        window.lost();
+    const auto has_expired = [&](const auto& entry) {
+        if (entry.second <= limit) expired_ = std::max(expired_, entry.first);
+        return entry.second <= limit;
+    };
+    if (std::erase_if(in_flight_, has_expired) > 0) window.lost();
     load.in_flight += buffered();
 }
 

@@ -57,7 +57,8 @@ public:
 
     void asked(Instant now, const Part& part, Load& load);
     /// True if the part was requested and had not arrived yet.
-    bool arrived(Instant now, const Part& part, Load& load);
+    bool arrived(Instant now, const Part& part, Load& load,
+                 RequestWindow::Sample sample = RequestWindow::Sample::certain);
     /// Removes requests sent at or before `limit`: they were lost, or the event was not there.
     void expire(Instant limit, Load& load);
     /// Removes requests for events below `head`, which were delivered or given up.
@@ -100,6 +101,9 @@ private:
     MemberId publisher_;
     std::vector<Claim> claims_;
     std::map<Part, Instant> in_flight_;
+    /// The highest part whose request has expired. Requests for parts up to it may be repeated
+    /// ones.
+    Part expired_;
     Hole hole_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 
 #include "base/time.hpp"
 #include "protocol/limits.hpp"
@@ -18,13 +20,20 @@ class RequestWindow {
 public:
     [[nodiscard]] std::size_t size() const { return size_; }
 
+    /// Whether a part is certainly the answer to our last request for it. A part that was pushed,
+    /// or that answers an earlier request, can come at once. If its delay counted as the shortest,
+    /// all later ones would look like a queue, and the window would stay at its least size for
+    /// good.
+    enum class Sample : std::uint8_t { certain, ambiguous };
+
     /// A part has come this long after its request.
-    void arrived(Duration delay) {
-        shortest_ = std::min(shortest_, delay);
-        const bool has_queued = delay > shortest_ + shortest_ / 4 + kQueueDelay;
+    void arrived(Duration delay, Sample sample = Sample::certain) {
+        if (sample == Sample::certain) shortest_ = std::min(shortest_.value_or(delay), delay);
+        const Duration shortest = shortest_.value_or(delay);
+        const bool has_queued = delay > shortest + shortest / 4 + kQueueDelay;
         // A socket's buffer overflows long before it causes such a delay. So what exceeds our share
         // of it must have room on the line.
-        const auto on_line = static_cast<std::size_t>(shortest_ / kPartTime);
+        const auto on_line = static_cast<std::size_t>(shortest / kPartTime);
         size_ = std::clamp(has_queued ? size_ - 1 : size_ + 1, kRequestRangesMax,
                            std::min(kBufferedPartsMax + on_line, kRequestWindowMax));
     }
@@ -38,7 +47,7 @@ private:
     static constexpr Duration kPartTime = std::chrono::microseconds(40);
 
     std::size_t size_ = kRequestRangesMax;
-    Duration shortest_ = Duration::max();
+    std::optional<Duration> shortest_;
 };
 
 }  // namespace grapevine::protocol

@@ -175,7 +175,10 @@ void FeedClient::drop_all() {
 
 void FeedClient::advance(Instant now) {
     if (now < review_at_) return;
-    for (auto& [id, source] : sources_) review(now, id, source);
+    // After a pause of this member, the bytes of its feeds still wait in their sockets.
+    if (now - review_at_ <= interval_ / 4) {
+        for (auto& [id, source] : sources_) review(now, id, source);
+    }
     // A failure is remembered beyond the next attempt, so that the pause can grow.
     std::erase_if(sources_, [now](const auto& each) {
         const Source& source = each.second;

@@ -178,6 +178,23 @@ TEST(Feeds, a_slow_feed_returns_if_datagrams_are_slower_and_only_then_is_its_rat
     EXPECT_EQ(group.served(), 1U);
 }
 
+TEST(Feeds, a_pause_of_the_receiver_ends_no_feed) {
+    for_each_seed(4, [](std::uint64_t seed) {
+        WorldConfig config = world_config(2, protocol::Profile::lan, seed);
+        config.protocol.ring_pause = 3s;
+        Group group(std::move(config));
+        std::uint64_t count = publish_busily(group.world, 0, 300ms);
+        group.world.connections().faults().bytes_per_second = 3'000'000;
+        count += publish_busily(group.world, 0, 300ms);
+        group.world.stall(1, 1500ms);
+        group.world.connections().faults() = {};
+        count += publish_busily(group.world, 0, 2s);
+        group.expect_all(count);
+        EXPECT_EQ(group.events(1).feed_yields, 0U);
+        EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+    });
+}
+
 TEST(Feeds, an_event_whose_dependency_is_lost_delays_a_feed_only_for_the_patience) {
     Group group(feed_world(Layout::star, 1));
     World& world = group.world;
