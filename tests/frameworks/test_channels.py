@@ -1,16 +1,24 @@
 """The consumer of the guide with the real Django Channels and Daphne, and WebSocket clients."""
 
+import contextlib
+import http.server
 import re
+import shutil
+import subprocess
+import threading
 import urllib.request
 
 import pytest
 
 from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_clients
+from harness.daemons import CHECKOUT
 from harness.overlays import stopped
 from harness.waiting import PATIENCE, becomes, eventually
 from installed import AGES, Program, install
 
 PYTHON = "venv/bin/python"
+RELEASE_0_7_0 = "4fff0c88"
+MISSED = "grapevine.missed"
 
 
 @pytest.fixture(params=AGES)
@@ -42,6 +50,20 @@ def script(overlay, folder):
     def start_script(host, project="shop", **variables):
         return overlay.enter_context(
             Program(folder, PYTHON, "layer.py", project, GRAPEVINE_STATE=host.state, **variables))
+    return start_script
+
+
+@pytest.fixture
+def old_script(script, tmp_path):
+    """Starts a script with the library of 0.7.0."""
+    archive = subprocess.check_output(
+        ["git", "archive", f"{RELEASE_0_7_0}:clients/python", "grapevine"], cwd=CHECKOUT)
+    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
+
+    def start_script(host):
+        started = script(host, PYTHONPATH=tmp_path)
+        assert started("sys.modules['grapevine'].__file__").startswith(str(tmp_path))
+        return started
     return start_script
 
 
@@ -135,3 +157,99 @@ def test_without_a_daemon_a_job_logs_its_loss_and_a_command_ends(hosts, script):
     command.process.stdin.close()
     assert command.process.wait(PATIENCE) == 0
     assert "before all its events were sent" in command.log()
+
+
+def test_a_discard_reaches_the_owner_and_a_layer_of_0_7_0_ignores_it(hosts, script, old_script):
+    view, new, old = script(hosts[0]), script(hosts[1]), old_script(hosts[2])
+    revoked, other = new("listen('board', 'chat')"), new("listen('board', 'chat')")
+    of_old = old("listen('board', 'chat', 'discard')")
+    for channel in (revoked, of_old, revoked + "0", "no consumer"):
+        assert view(f"call('group_discard', 'board', '{channel}')") is None
+    view("call('group_send', 'board', {'type': 'minutes'}), say('last')")
+    assert new(f"read_until('{revoked}', 'chat.line')") == []
+    assert new(f"read_until('{other}', 'chat.line')") == ["minutes"]
+    assert old(f"read_until('{of_old}', 'chat.line')") == ["minutes"]
+
+    for sender, receiver, channel in ((old, new, other), (new, old, of_old)):
+        sender(f"call('send', '{channel}', {{'type': 'direct'}})")
+        sender("call('group_send', 'board', {'type': 'group'})")
+        sender(f"call('send', '{channel}', {{'type': 'last'}})")
+        assert receiver(f"read_until('{channel}', 'last')")[-2:] == ["direct", "group"]
+    assert view.log() + new.log() + old.log() == ""
+
+
+@contextlib.contextmanager
+def ended(host):
+    host.stop()
+    yield
+    host.start()
+
+
+@pytest.mark.parametrize("outage", [ended, stopped])
+def test_a_full_buffer_drops_without_a_daemon_and_receivers_are_told(hosts, script, old_script,
+                                                                     outage):
+    sender, receivers = script(hosts[0]), [script(hosts[1]), old_script(hosts[2])]
+    channels = [each(f"listen('chat', '{MISSED}')") for each in receivers]
+    own = sender(f"listen('chat', '{MISSED}')")
+    with outage(hosts[0]):
+        assert sender("run(send_large(40)), say('last')") == [None, None]
+        eventually(lambda: re.search(
+            f"the buffer is full, and the daemon has been away .*{hosts[0].state}", sender.log()),
+            sender.log)
+        assert sender(f"read_until('{own}', 'chat.line')") == list(range(40))
+    for receiver, channel in zip(receivers, channels):
+        numbers = receiver(f"read_until('{channel}', 'chat.line')")
+        assert numbers == list(range(len(numbers))) and 10 <= len(numbers) < 40
+        assert receiver(f"read_until('{channel}', '{MISSED}')") == []
+    eventually(lambda: "dropped by their sender" in receivers[0].log(), receivers[0].log)
+    assert "published" not in sender.log()  # The messages that fit have waited.
+
+
+def test_receivers_are_told_of_messages_that_have_waited_too_long(hosts, script):
+    sender, receiver = script(hosts[0]), script(hosts[1])
+    channel = receiver(f"listen('chat', '{MISSED}')")
+    sender("configure(timeout=1)")
+    with ended(hosts[0]):
+        sender("say('lost')")
+        eventually(lambda: re.search(f"lose channel messages: .*{hosts[0].state}", sender.log()),
+                   sender.log)
+    assert receiver(f"read_until('{channel}', '{MISSED}')") == []
+    sender("say('last')")
+    assert receiver(f"read_until('{channel}', 'chat.line')") == []
+
+
+def test_a_full_buffer_waits_for_a_daemon_that_holds_a_batch(overlay, hosts, script):
+    probes, sizes = threading.Semaphore(0), []
+
+    class SlowDaemon(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            probes.release()
+            self.send_response(204)
+            self.end_headers()
+
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            if not sizes:
+                for _ in range(2):
+                    probes.acquire(timeout=PATIENCE)
+            sizes.append(len(body))
+            self.send_response(204)
+            self.end_headers()
+
+    daemon = overlay.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), SlowDaemon))
+    threading.Thread(target=daemon.serve_forever).start()
+    overlay.callback(daemon.shutdown)
+    sender = script(hosts[0])
+    sender(f"configure(url='http://127.0.0.1:{daemon.server_port}', overlay='demo')")
+    assert sender("run(send_large(40))") is None
+    becomes(lambda: sum(sizes) // 100_000, 40, sender.log)
+    assert "buffer is full" not in sender.log()
+
+
+def test_only_a_common_name_that_was_guessed_gets_a_warning(folder, hosts, script, tmp_path):
+    shutil.copytree(folder / "other", tmp_path / "config")
+    common, rare = script(hosts[0], "config", PYTHONPATH=tmp_path), script(hosts[0], "other")
+    eventually(lambda: "guessed the name 'config'" in common.log(), common.log)
+    assert rare("bool(type(layer)(name='config'))") is True
+    rare.process.stdin.close()
+    assert (rare.process.wait(PATIENCE), rare.log()) == (0, "")

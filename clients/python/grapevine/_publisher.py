@@ -217,14 +217,11 @@ class Publisher:
     def _post(self, path: str, body: object) -> tuple[Exception | None, bool]:
         """Also says whether it has waited for the daemon as long as it may."""
         http, busy = self._session.http, Deadline(_BUSY_SECONDS_MAX)
-
-        def attempt() -> Any:
-            return http.request_once("POST", path, body, deadline)
-
         while True:
             deadline = Deadline(http.timeout)
             try:
                 wait_for_subscriptions(self._session, deadline)
+                attempt = functools.partial(self._attempt, path, body, deadline)
                 http.repeat("POST", attempt, deadline, statuses=(503,))
                 return None, False
             except Refused as refused:
@@ -233,6 +230,9 @@ class Publisher:
                 http.pause(Deadline(refused.retry_after or _BUSY_PAUSE_SECONDS))
             except Exception as error:
                 return error, not (_was_sent(error) and deadline.left())
+
+    def _attempt(self, path: str, body: object, deadline: Deadline) -> Any:
+        return self._session.http.request_once("POST", path, body, deadline)
 
     def _abandon(self, cause: Exception) -> None:
         """Fails all events that have not been sent."""

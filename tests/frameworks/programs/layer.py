@@ -43,4 +43,30 @@ async def send_many(channel: str, count: int) -> None:
         await layer.send(channel, {"type": "count", "number": number})
 
 
+async def send_large(count: int) -> None:
+    """Ten of these messages fill the buffer."""
+    for number in range(count):
+        await layer.group_send("chat", {"type": "count", "number": number, "fill": bytes(100_000)})
+
+
+def listen(*groups: str) -> str:
+    channel: str = call("new_channel")
+    for group in groups:
+        call("group_add", group, channel)
+    return channel
+
+
+def read_until(channel: str, last_type: str) -> list[Any]:
+    """The numbers or else the types of the messages before one of that type."""
+    found = []
+    while (message := call("receive", channel))["type"] != last_type:
+        found.append(message.get("number", message["type"]))
+    return found
+
+
+def configure(**options: Any) -> None:
+    global layer
+    layer = type(layer)(name="shop", **options)
+
+
 serve({**globals(), "run": asyncio.run})

@@ -4,6 +4,9 @@ Each process publishes the messages for groups to one topic of its application, 
 single channel to the topic of that channel's process. The names are in the payload. Consumers of
 the sending process get a message directly, so they also get it while the daemon is away.
 
+Layers of 0.7.0 share these topics during a deploy. So a discard is a message for a name that no
+channel has, which they ignore, and a sender's notice of a loss is a message for the group MISSED.
+
 `async_to_sync` makes a loop for each call, so nothing here belongs to a loop. One thread reads the
 subscription, and wakes the tasks that wait.
 """
@@ -30,10 +33,11 @@ from .._batch import PAYLOAD_BYTES_MAX
 from .._client import Client
 from .._errors import Closed, Refused, log
 from .._fork import check_for_fork, start_thread, watch_forks
-from .._publisher import PublishError
+from .._publisher import event_body
 from .._session import GRACE_SECONDS
 from .._values import Event, Missed
 from .._waiting import Deadline
+from ._lossy_publisher import RESTART_SECONDS, LossyPublisher
 
 __all__ = ["MISSED", "ChannelLayer"]
 
@@ -42,7 +46,9 @@ MISSED = "grapevine.missed"
 
 _NOTICE = msgpack.packb({"type": MISSED})
 _RETRY_SECONDS = 5
-_RESTART_SECONDS = 4  # A process that may end waits this long for a daemon that restarts.
+_DISCARD = "discard"
+# Packages of settings that unrelated projects often have.
+_COMMON_NAMES = "app backend conf config core default main project server settings src".split()
 _CLIENT_OPTIONS = ("overlay", "url", "token", "token_file", "state", "ca", "timeout")
 _CHANNEL = re.compile(r".*\.([0-9a-f]{16})![0-9a-f]+", re.DOTALL)  # The group is its process.
 
@@ -65,6 +71,7 @@ class ChannelLayer:
     extensions = ["groups", "flush"]
 
     def __init__(self, name: str | None = None, capacity: int = 10_000, **options: Any) -> None:
+        is_guessed = name is None
         if name is None:
             module = settings.configured and settings.SETTINGS_MODULE
             name = module.partition(".")[0] if module else "default"
@@ -79,18 +86,26 @@ class ChannelLayer:
         self._init_process()
         watch_forks(self)
         _layers.append(self)
+        if is_guessed and name in _COMMON_NAMES:
+            background_log.warning(
+                "grapevine: the channel layer has guessed the name '%s', and shares its messages "
+                'with every project of that name; set "name" in its CONFIG',
+                name,
+            )
 
     def _init_process(self) -> None:
         self._lock = threading.RLock()
         self._channels: dict[str, _Channel] = {}
         self._groups: dict[str, set[_Channel]] = {}
         self._client = Client(**self._options)
-        self._publisher = self._client.publisher()
         self._reader: threading.Thread | None = None
         self._subscribed = concurrent.futures.Future[None]()
         self._subscribed.set_running_or_notify_cancel()  # A cancelled waiter must not cancel it.
         self._is_daemon_late = False
-        self._process = secrets.token_hex(8)
+        process = secrets.token_hex(8)
+        notice = event_body(f"{self._prefix}.all", msgpack.packb([process, MISSED, _NOTICE]))
+        self._publisher = LossyPublisher(self._client._session, notice)
+        self._process = process
 
     def reset_after_fork(self) -> None:
         """The library calls this: a child has none of the channels of its parent."""
@@ -140,9 +155,10 @@ class ChannelLayer:
 
     async def group_discard(self, group: str, channel: str) -> None:
         self._notice_fork()
-        with self._lock:
-            if own := self._channels.get(channel):
-                self._leave(str(group), own)
+        if (found := _CHANNEL.fullmatch(channel)) and found[1] != self._process:
+            await self._send(found[1], _DISCARD, {"group": str(group), "channel": channel})
+        else:
+            self._discard(str(group), channel)
 
     async def flush(self) -> None:
         """Forgets the messages and groups of this process."""
@@ -167,6 +183,11 @@ class ChannelLayer:
             f"the channel '{name}' has ended, or belongs to another process; "
             "only a consumer itself can read its channel and add it to a group"
         )
+
+    def _discard(self, group: str, channel: str) -> None:
+        with self._lock:
+            if own := self._channels.get(channel):
+                self._leave(group, own)
 
     def _leave(self, group: str, channel: _Channel) -> None:
         if group in channel.groups:
@@ -195,27 +216,21 @@ class ChannelLayer:
         elif to == self._process or self._publisher.try_publish(topic, payload):
             await asyncio.sleep(0)  # A loop of sends must let the consumers read.
         else:
-            await asyncio.to_thread(self._publisher.publish, topic, payload)
+            await asyncio.to_thread(self._publisher.publish_or_drop, topic, payload)
 
     def _publish_and_wait(self, topic: str, payload: bytes) -> None:
         """A process without consumers may be a job that ends with `os._exit`, which flushes
         nothing. It waits for the daemon, but only once for each outage."""
-        self._is_daemon_late = self._is_daemon_late and not self._is_flushed(0)
-        self._publisher.publish(topic, payload)
-        if not self._is_daemon_late and not self._is_flushed(_RESTART_SECONDS):
+        publisher = self._publisher
+        self._is_daemon_late = self._is_daemon_late and not publisher.wait_until_idle(Deadline(0))
+        publisher.publish_or_drop(topic, payload)
+        if not self._is_daemon_late and not publisher.wait_until_idle(Deadline(RESTART_SECONDS)):
             self._is_daemon_late = True
             log.warning(
                 "grapevine: the daemon does not take channel messages; they are lost if this "
-                "process ends before it does"
+                "process ends before it does: %s",
+                publisher.trouble(),
             )
-
-    def _is_flushed(self, timeout: float) -> bool:
-        try:
-            with contextlib.suppress(PublishError):  # The publisher has logged it.
-                self._publisher.flush(timeout=timeout)
-        except TimeoutError:
-            return False
-        return True
 
     def _read(self) -> None:
         topics = f"{self._prefix}.all", f"{self._prefix}.{self._process}"
@@ -243,8 +258,17 @@ class ChannelLayer:
     def _handle(self, event: Event) -> None:
         try:
             sender, name, packed = msgpack.unpackb(event.payload)
-            if sender != self._process:
-                self._deliver(event.topic.rpartition(".")[2], name, packed)
+            to = event.topic.rpartition(".")[2]
+            if sender == self._process:
+                return
+            if (to, name) == (self._process, _DISCARD):
+                self._discard(**msgpack.unpackb(packed))
+                return
+            if (to, name, packed) == ("all", MISSED, _NOTICE):
+                background_log.warning(
+                    "grapevine: channel messages may be lost (dropped by their sender)"
+                )
+            self._deliver(to, name, packed)
         except (ValueError, TypeError) as error:
             background_log.error("grapevine: the event %s is no message: %s", event.id, error)
 
@@ -283,8 +307,13 @@ _layers: list[ChannelLayer] = []  # Also those that Channels has dropped, which 
 @atexit.register
 def _close_at_exit() -> None:
     """Otherwise each command and test run on a host without a daemon would end 30 seconds late."""
-    deadline = Deadline(_RESTART_SECONDS)
+    deadline = Deadline(RESTART_SECONDS)
     for layer in _layers:
+        if not layer._publisher.wait_until_idle(deadline):
+            log.warning(
+                "grapevine: the process ends with unsent channel messages: %s",
+                layer._publisher.trouble(),
+            )
         layer._client.close(timeout=deadline.left())
 
 
