@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"sort"
+
+	"grapevine.example/grapevine/internal/oversize"
 )
 
 // FollowedKeys is a copy of the keys below a prefix. Reads use whole keys, and do not wait. Do not
@@ -18,6 +20,8 @@ type FollowedKeys struct {
 	source   *stream // It keeps the copy current.
 	problem  *RefusedError
 	saved    *savedCopy // Nil unless FollowSaved has made the copy.
+
+	toleratesOversize bool // A prefix above the daemon's limit begins with the saved copy.
 }
 
 // Follow waits for the present keys that begin with prefix, and keeps them current until ctx ends.
@@ -46,6 +50,7 @@ func (c *Client) FollowSaved(ctx context.Context, prefix string) (*FollowedKeys,
 	brief, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	k := &FollowedKeys{prefix: prefix, reported: map[string]*Entry{}}
+	k.toleratesOversize = oversize.IsTolerated(ctx)
 	k.saved = &savedCopy{savedLists: c.lists.saved, prefix: prefix}
 	k.saved.asSent = map[string]json.RawMessage{}
 	c.session.prepare("keys", &k.part, k)
@@ -72,7 +77,7 @@ func (k *FollowedKeys) loadIfUnknown() error {
 	if k.current != nil || k.err != nil {
 		return k.err
 	}
-	if k.problem != nil && k.problem.Status != 503 {
+	if k.problem != nil && k.problem.Status != 503 && !k.hasToleratedProblem() {
 		return k.problem
 	}
 	result := "the saved copy is stale"
@@ -81,6 +86,10 @@ func (k *FollowedKeys) loadIfUnknown() error {
 	}
 	k.session.http.log.add(fmt.Errorf("no keys below '%s' have arrived; %s", k.prefix, result))
 	return nil
+}
+
+func (k *FollowedKeys) hasToleratedProblem() bool {
+	return k.toleratesOversize && k.problem.Status == 422
 }
 
 // opened ends the part after an error.
@@ -196,7 +205,7 @@ func (k *FollowedKeys) take(item *wireItem, line []byte) error {
 	}
 	if item.Type == "stale" {
 		k.source, k.problem = nil, &news.Problem
-		if k.current != nil {
+		if k.current != nil || k.hasToleratedProblem() {
 			k.session.http.log.add(fmt.Errorf("followed keys are stale: %w", k.problem))
 		}
 		return nil

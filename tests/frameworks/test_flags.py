@@ -1,5 +1,7 @@
 """The four providers with the real SDKs of OpenFeature. All must give the same answers."""
 
+import re
+
 import pytest
 
 from harness.overlays import Overlay
@@ -26,6 +28,7 @@ READINGS = [
     ('\ufeff{"a": [1, 2.5, "b", true], "c": {}}', "object", {"a": [1, 2.5, "b", True], "c": {}}),
     ("[]", "object", []), ("3", "object", "TYPE_MISMATCH"), ("{a: 1}", "object", "PARSE_ERROR"),
 ]
+LOGGED_MAX = 10_000
 
 
 @pytest.fixture(params=[(language, age) for language in COMMANDS for age in AGES], ids="-".join)
@@ -54,6 +57,19 @@ def check_state(flags, event, answer):
     assert flags("boolean checkout") == answer
 
 
+def put(host, flag, text):
+    host.ask_overlay("PUT", f"/state/flags%2F{flag}", {"value": text})
+
+
+def change(host, flags, flag, text):
+    put(host, flag, text)
+    becomes(lambda: flags(f"string {flag}")[0], text)
+
+
+def complaints(flags):
+    return re.findall(r"the value (.*), so the program uses its default; .*state put", flags.log())
+
+
 def test_the_program_of_the_guide_prints_the_flag_and_ends(host, sdk):
     example = start(host, sdk, program=0)
     assert example.line().lower() == "true\n", example.log()
@@ -77,6 +93,69 @@ def test_values_have_their_types_reasons_and_error_codes(host, sdk):
     assert flags("string absent") == ["default", "ERROR", "FLAG_NOT_FOUND"]
     if sdk[0] != "node":  # JavaScript has only one type of numbers.
         assert flags("integer half") == [-1, "ERROR", "TYPE_MISMATCH"]
+
+
+def test_an_unreadable_value_is_logged_once_and_shown_only_if_it_is_harmless(host, sdk):
+    flags = start(host, sdk)
+    check_state(flags, "PROVIDER_READY", [True, "STATIC", None])
+    assert flags("boolean absent")[2] == "FLAG_NOT_FOUND"
+    for flag, text, kind in [
+        ("a", "off", "boolean"), ("a", "0\n", "boolean"), ("a", "false", "boolean"),
+        ("a", "off", "boolean"), ("b", "off", "boolean"), ("b", "hunter2", "integer"),
+        ("b", "z" * 9, "float"), ("b", "{hunter2", "object"),
+    ]:
+        change(host, flags, flag, text)
+        for _ in range(3):
+            assert flags(f"{kind} {flag}")[0] == DEFAULTS[kind]
+    whole = {"node": "a number", "java": "a whole number of 32 bits"}.get(sdk[0], "a whole number")
+    becomes(lambda: complaints(flags), [
+        "'off' of 'flags/a' is not true or false", "'0' of 'flags/a' is not true or false",
+        "'off' of 'flags/b' is not true or false", f"of 'flags/b' is not {whole}",
+        "of 'flags/b' is not a number", "of 'flags/b' is not a JSON object or array"], flags.log)
+    assert "hunter2" not in flags.log() and "zzz" not in flags.log()
+
+
+@pytest.mark.parametrize("language", COMMANDS)
+def test_the_memory_of_logged_values_has_a_limit(host, language):
+    flags = start(host, (language, "current"))
+    check_state(flags, "PROVIDER_READY", [True, "STATIC", None])
+    names = [f"f{number}" for number in range(100)]
+    for number in range(LOGGED_MAX // len(names)):
+        for name in names[:-1]:
+            put(host, name, f"v{number}")
+        change(host, flags, names[-1], f"v{number}")
+        becomes(lambda: {flags(f"string {name}")[0] for name in names}, {f"v{number}"})
+        for name in names:
+            flags(f"boolean {name}")
+    flags("boolean f0")  # The full memory still has this value.
+    flags("integer checkout")
+    eventually(lambda: "'flags/checkout'" in complaints(flags)[-1])
+    assert len(complaints(flags)) == LOGGED_MAX + 1
+    flags("boolean f0")
+    becomes(lambda: complaints(flags)[LOGGED_MAX + 1:], ["of 'flags/f0' is not true or false"])
+
+
+def test_above_the_limit_of_a_prefix_a_new_program_uses_the_saved_copy(host, sdk):
+    saved = host.folder / "saved"
+    with start(host, sdk, GRAPEVINE_LISTS=saved) as first:
+        check_state(first, "PROVIDER_READY", [True, "STATIC", None])
+        eventually(lambda: any(saved.rglob("*.keys")))
+    for number in range(64):  # With the other key, that is more than 4 MiB.
+        put(host, f"large{number}", "x" * 65536)
+    put(host, "checkout", "false")
+    second, without_copy = start(host, sdk, GRAPEVINE_LISTS=saved), start(host, sdk)
+    check_state(second, "PROVIDER_STALE", [True, "STALE", None])
+    check_state(without_copy, "PROVIDER_ERROR", [False, "ERROR", "PROVIDER_NOT_READY"])
+    for flags in (second, without_copy):
+        eventually(lambda: "too much to follow" in flags.log(), flags.log)
+    # A busy daemon can answer after the second for which `follow` waits.
+    becomes(lambda: second("follow"), 422)
+    third = start(host, sdk, GRAPEVINE_LISTS=saved)  # The refusal has left the file.
+    check_state(third, "PROVIDER_STALE", [True, "STALE", None])
+    for number in range(2):
+        host.ok("state", "delete", f"flags/large{number}")
+    for flags in (second, third, without_copy):
+        check_state(flags, "PROVIDER_READY", [False, "STATIC", None])
 
 
 def test_a_program_starts_without_its_daemon_and_follows_it_later(host, sdk):

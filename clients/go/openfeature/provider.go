@@ -3,6 +3,7 @@ package grapevineflags
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,22 +11,28 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	of "github.com/open-feature/go-sdk/openfeature"
 	"grapevine.example/grapevine"
+	"grapevine.example/grapevine/internal/oversize"
 )
 
 const (
 	checkPeriod = 500 * time.Millisecond // Followed keys do not signal that they have become stale.
 	retryPeriod = 5 * time.Second
 	noCopy      = "the daemon has not sent the flags, and there is no saved copy"
+	// As many as a prefix can have keys. At the limit all are forgotten, and may be logged once more.
+	loggedMax = 10_000
 )
 
 var (
 	number       = regexp.MustCompile(`^\s*-?\d+(\.\d+)?([eE][+-]?\d+)?\s*$`)
 	errWrongType = errors.New("wrong type")
+	// The log shows only a short word or number, because any other value may be a secret.
+	harmless = regexp.MustCompile(`^([A-Za-z]{0,8}|[0-9.,-]{1,3})$`)
 )
 
 // Provider reads the flag NAME from a local copy of the key prefix + NAME.
@@ -35,11 +42,33 @@ type Provider struct {
 	events chan of.Event
 	keys   atomic.Pointer[grapevine.FollowedKeys]
 	stop   atomic.Pointer[context.CancelFunc]
+	logged *loggedValues
+}
+
+// loggedValues has the hashes of keys with their unreadable values.
+type loggedValues struct {
+	mutex sync.Mutex
+	pairs map[[sha256.Size]byte]bool
+}
+
+// add reports whether the pair is new.
+func (l *loggedValues) add(key, text string) bool {
+	pair := sha256.Sum256([]byte(key + "\x00" + text))
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.pairs[pair] {
+		return false
+	}
+	if l.pairs == nil || len(l.pairs) >= loggedMax {
+		l.pairs = map[[sha256.Size]byte]bool{}
+	}
+	l.pairs[pair] = true
+	return true
 }
 
 // NewProvider does not wait. The usual prefix is "flags/". The caller closes the client.
 func NewProvider(client *grapevine.Client, prefix string) *Provider {
-	return &Provider{client: client, prefix: prefix, events: make(chan of.Event)}
+	return &Provider{client: client, prefix: prefix, events: make(chan of.Event), logged: &loggedValues{}}
 }
 
 // Metadata has the name of the provider.
@@ -160,7 +189,11 @@ func resolve[T any](
 	if entry == nil {
 		return fail(of.NewFlagNotFoundResolutionError(fmt.Sprintf("there is no key '%s'", key)))
 	}
-	value, err := parse(textOf(entry))
+	text := textOf(entry)
+	value, err := parse(text)
+	if err != nil {
+		p.logUnreadable(key, text, kind)
+	}
 	switch {
 	case errors.Is(err, errWrongType):
 		return fail(of.NewTypeMismatchResolutionError(fmt.Sprintf("'%s' is not %s", key, kind)))
@@ -170,6 +203,19 @@ func resolve[T any](
 		return value, of.ProviderResolutionDetail{Reason: "STALE"}
 	}
 	return value, of.ProviderResolutionDetail{Reason: of.StaticReason}
+}
+
+// logUnreadable reports a value for which the SDK may return the default silently.
+func (p *Provider) logUnreadable(key, text, kind string) {
+	if !p.logged.add(key, text) {
+		return
+	}
+	shown := ""
+	if word := strings.TrimSpace(text); harmless.MatchString(word) {
+		shown = " '" + word + "'"
+	}
+	log.Printf("grapevine: the value%s of '%s' is not %s, so the program uses its default; "+
+		"correct it with 'grapevine state put', or read it as another type", shown, key, kind)
 }
 
 // textOf gives a counter as its number, and a set as a JSON array.
@@ -186,7 +232,7 @@ func textOf(entry *grapevine.Entry) string {
 
 // follow returns nil after a refusal. The earlier copy then stays in use.
 func (p *Provider) follow(ctx context.Context) *grapevine.FollowedKeys {
-	keys, err := p.client.FollowSaved(ctx, p.prefix)
+	keys, err := p.client.FollowSaved(oversize.Tolerate(ctx), p.prefix)
 	if err == nil {
 		p.keys.Store(keys)
 	} else if ctx.Err() == nil && !errors.Is(err, grapevine.ErrClosed) {

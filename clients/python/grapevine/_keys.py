@@ -77,11 +77,13 @@ class FollowedKeys(Part):
             KeyChange(key, new.get(key)) for key in sorted(keys) if old.get(key) != new.get(key)
         ]
 
-    def _open(self) -> None:
+    def _open(self, tolerates_oversize: bool = False) -> None:
+        """With the option, a prefix above the daemon's limit begins with the saved copy."""
         session, deadline = self._session, self._session.http.deadline()
         try:
             if self._saved:
-                return self._open_saved(self._saved, deadline.at_most(_FIRST_KEYS_SECONDS_MAX))
+                deadline = deadline.at_most(_FIRST_KEYS_SECONDS_MAX)
+                return self._open_saved(self._saved, deadline, tolerates_oversize)
             session.add(self)
             self._wait(self._is_answered, deadline)
             if not self._is_known:
@@ -95,7 +97,7 @@ class FollowedKeys(Part):
                 raise Refused(404, detail, "upgrade and restart it", "path") from None
             raise
 
-    def _open_saved(self, saved: SavedKeys, deadline: Deadline) -> None:
+    def _open_saved(self, saved: SavedKeys, deadline: Deadline, tolerates_oversize: bool) -> None:
         session = self._session
         session.add(self, deadline)
         self._wait(lambda: self._is_known or self._problem or session.is_away(), deadline)
@@ -103,7 +105,8 @@ class FollowedKeys(Part):
         with session.lock:
             if self._is_known:
                 return
-            if self._problem and self._is_answered():
+            tolerated = (503, 422) if tolerates_oversize else (503,)
+            if self._problem and self._problem.status not in tolerated:
                 raise self._problem
             self._current = {data["key"]: read_entry(data) for data in found or ()}
             self._is_known = found is not None

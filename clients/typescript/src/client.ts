@@ -153,7 +153,7 @@ export class Client extends Closable {
   follow(prefix: string, options?: FollowOptions): Promise<FollowedKeys> {
     const report = (error: unknown) => this._lists.reportOnce(error);
     const saved = options?.saved ? new SavedCopy(this.#http, prefix, report) : undefined;
-    return new FollowedKeys(this.#session, prefix, saved).open(options?.signal);
+    return new FollowedKeys(this.#session, prefix, saved).open(options);
   }
 
   /** With `ttlMs` the value expires. It waits up to a second until followed keys have it. */

@@ -1,7 +1,7 @@
 import { allowMissingKey, Refused, toError, Unavailable } from "./errors.js";
 import type { SavedCopy } from "./saved_copy.js";
 import { Part, type Session } from "./session.js";
-import type { Abortable, Entry, Item } from "./values.js";
+import type { Abortable, Entry, FollowOptions, Item } from "./values.js";
 import { endsInTime, type Limits, msUntil } from "./waiting.js";
 import { readEntry, type WireEntry, type WireItem } from "./wire.js";
 
@@ -67,7 +67,8 @@ export class FollowedKeys extends Part {
   }
 
   /** @internal */
-  async open(signal?: AbortSignal): Promise<this> {
+  async open(options?: FollowOptions): Promise<this> {
+    const signal = options?.signal;
     const { deadline } = this.session.http.limits();
     try {
       if (this.#saved) {
@@ -85,7 +86,9 @@ export class FollowedKeys extends Part {
         "path",
       );
     }
-    this.#isOpen = this.#isKnown || (!!this.#saved && !this.error && !this.#isRefused);
+    const isTolerated = !!options?.toleratesOversize && this.#problem?.status === 422;
+    const canBegin = !this.error && (!this.#isRefused || isTolerated);
+    this.#isOpen = this.#isKnown || (!!this.#saved && canBegin);
     if (this.#isOpen && !this.#isKnown) this.#takeSaved();
     if (this.#isOpen) return this;
     const silence = new Unavailable(`no keys have arrived: ${this.session.trouble}`);

@@ -1,4 +1,5 @@
 // A provider for OpenFeature's server SDK: see docs/guide/frameworks.md.
+import { createHash } from "node:crypto";
 import {
   ErrorCode,
   type JsonValue,
@@ -14,6 +15,10 @@ import type { Entry } from "./values.js";
 
 const CHECK_MS = 500; // Followed keys do not signal that they have become stale.
 const RETRY_MS = 5000;
+// The log shows only a short word or number, because any other value may be a secret.
+const HARMLESS = /^([A-Za-z]{0,8}|[0-9.,-]{1,3})$/;
+// As many as a prefix can have keys. At the limit all are forgotten, and may be logged once more.
+const LOGGED_MAX = 10_000;
 
 type State = ProviderEvents.Ready | ProviderEvents.Stale | ProviderEvents.Error;
 type Resolution<T> = Promise<ResolutionDetails<T>>;
@@ -23,6 +28,7 @@ export class GrapevineProvider implements Provider {
   readonly metadata = { name: "Grapevine" };
   readonly runsOn = "server";
   readonly events = new OpenFeatureEventEmitter();
+  readonly #logged = new Set<string>(); // The hashes of keys with their unreadable values.
   #keys?: FollowedKeys;
   #close?: () => Promise<void>;
 
@@ -87,19 +93,39 @@ export class GrapevineProvider implements Provider {
     if (!this.#keys?.hasCopy) return fail(ErrorCode.PROVIDER_NOT_READY, NO_COPY);
     const entry = this.#keys.get(key);
     if (!entry) return fail(ErrorCode.FLAG_NOT_FOUND, `there is no key '${key}'`);
+    const text = textOf(entry);
+    let value: T | undefined;
     try {
-      const value = parse(textOf(entry));
-      if (value === undefined) return fail(ErrorCode.TYPE_MISMATCH, `'${key}' is not ${kind}`);
-      return Promise.resolve({ value, reason: this.#keys.isStale ? "STALE" : "STATIC" });
+      value = parse(text);
     } catch (error) {
+      this.#logUnreadable(key, text, kind);
       return fail(ErrorCode.PARSE_ERROR, `'${key}' is not JSON: ${toError(error).message}`);
     }
+    if (value === undefined) {
+      this.#logUnreadable(key, text, kind);
+      return fail(ErrorCode.TYPE_MISMATCH, `'${key}' is not ${kind}`);
+    }
+    return Promise.resolve({ value, reason: this.#keys.isStale ? "STALE" : "STATIC" });
+  }
+
+  /** The SDK returns the default silently, so nobody else reports such a value. */
+  #logUnreadable(key: string, text: string, kind: string): void {
+    const pair = createHash("sha256").update(`${key}\0${text}`).digest("base64");
+    if (this.#logged.has(pair)) return;
+    if (this.#logged.size >= LOGGED_MAX) this.#logged.clear();
+    this.#logged.add(pair);
+    const shown = HARMLESS.test(text.trim()) ? ` '${text.trim()}'` : "";
+    console.warn(
+      `grapevine: the value${shown} of '${key}' is not ${kind}, so the program uses its default; ` +
+        "correct it with 'grapevine state put', or read it as another type",
+    );
   }
 
   /** After a refusal, the earlier copy stays in use. */
   async #follow(client: Client, signal: AbortSignal): Promise<FollowedKeys | undefined> {
     try {
-      return (this.#keys = await client.follow(this.prefix, { saved: true, signal }));
+      const options = { saved: true, toleratesOversize: true, signal };
+      return (this.#keys = await client.follow(this.prefix, options));
     } catch (error) {
       if (!signal.aborted) console.warn(`grapevine: no flags: ${toError(error).message}`);
       return undefined;

@@ -40,6 +40,8 @@ export interface CallOptions extends Abortable {
 export interface FollowOptions extends Abortable {
   /** Do not depend on the daemon at the start. Node saves the values unencrypted for that. */
   saved?: boolean;
+  /** @internal With `saved`: a prefix above the daemon's limit begins with the saved copy. */
+  toleratesOversize?: boolean;
 }
 
 /** What to follow. With nothing: all events. */

@@ -3,6 +3,7 @@ import dev.openfeature.sdk.MutableStructure;
 import dev.openfeature.sdk.OpenFeatureAPI;
 import dev.openfeature.sdk.Value;
 import grapevine.Client;
+import grapevine.GrapevineException;
 import grapevine.Json;
 import grapevine.openfeature.GrapevineProvider;
 import java.util.Arrays;
@@ -28,6 +29,15 @@ public class Flags {
     return Arrays.asList(value, found.getReason(), code == null ? null : code.name());
   }
 
+  private static int follow(Client client) {
+    try {
+      client.followSaved("flags/").close();
+      return 0;
+    } catch (GrapevineException.Refused refusal) {
+      return refusal.status;
+    }
+  }
+
   public static void main(String[] arguments) throws Exception {
     var api = OpenFeatureAPI.getInstance();
     var events = new CopyOnWriteArrayList<String>();
@@ -41,7 +51,13 @@ public class Flags {
       api.setProviderAndWait(new GrapevineProvider(client, "flags/"));
       for (var input = new Scanner(System.in); input.hasNextLine(); ) {
         String[] words = Json.parse(input.nextLine()).text().split(" ");
-        System.out.println(new Json(words.length == 1 ? events : evaluate(words[0], words[1])));
+        Object answer =
+            switch (words[0]) {
+              case "events" -> events;
+              case "follow" -> follow(client);
+              default -> evaluate(words[0], words[1]);
+            };
+        System.out.println(new Json(answer));
       }
       api.shutdown();
     }

@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log"
 	"os"
 	"strings"
@@ -41,6 +42,17 @@ func evaluate(kind, flag string) []any {
 	return answer(found.Value, found.EvaluationDetails)
 }
 
+func follow(client *grapevine.Client) int {
+	keys, err := client.FollowSaved(context.Background(), "flags/")
+	var refusal *grapevine.RefusedError
+	if errors.As(err, &refusal) {
+		return refusal.Status
+	}
+	check(err)
+	keys.Close()
+	return 0
+}
+
 func check(err error) {
 	if err != nil {
 		log.Fatal(err)
@@ -70,10 +82,12 @@ func main() {
 	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for command := ""; input.Decode(&command) == nil; {
 		mutex.Lock()
-		answer := events
+		var answer any = events
 		mutex.Unlock()
 		if kind, flag, isFlag := strings.Cut(command, " "); isFlag {
 			answer = evaluate(kind, flag)
+		} else if command == "follow" {
+			answer = follow(client)
 		}
 		check(output.Encode(answer))
 	}

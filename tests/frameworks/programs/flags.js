@@ -1,5 +1,6 @@
 // As flags.py.
 import { OpenFeature, ProviderEvents } from "@openfeature/server-sdk";
+import { Client } from "grapevine-client";
 import { GrapevineProvider } from "grapevine-client/openfeature";
 import { serve } from "./commands.js";
 
@@ -12,11 +13,24 @@ const KINDS = {
 };
 const events = [];
 
+async function follow() {
+  const client = new Client();
+  try {
+    await client.follow("flags/", { saved: true });
+    return 0;
+  } catch (error) {
+    return error.status;
+  } finally {
+    await client.close();
+  }
+}
+
 for (const name of Object.values(ProviderEvents))
   OpenFeature.addHandler(name, (it) => events.push([name, ...(it.flagsChanged ?? [])].join(" ")));
 await OpenFeature.setProviderAndWait(new GrapevineProvider());
 await serve(async (command) => {
   if (command === "events") return events;
+  if (command === "follow") return follow();
   const [kind, flag] = command.split(" ");
   const [name, fallback] = KINDS[kind];
   const found = await OpenFeature.getClient()[`get${name}Details`](flag, fallback);

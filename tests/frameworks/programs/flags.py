@@ -1,9 +1,11 @@
-"""Answers "TYPE FLAG" with [value, reason, error code], and "events" with those so far."""
+"""Answers "TYPE FLAG" with [value, reason, error code], "events" with those so far, and "follow"
+with the status with which the library refuses to follow the flags with a saved copy, or 0."""
 
 import json
 import os
 import sys
 
+from grapevine import Client, Refused
 from grapevine.adapters.openfeature import GrapevineProvider
 from openfeature import api
 from openfeature.event import ProviderEvent
@@ -18,6 +20,15 @@ def add_handlers() -> None:
             " ".join([name, *(details.flags_changed or ())])))
 
 
+def follow() -> int:
+    with Client() as client:
+        try:
+            client.follow("flags/", saved=True)
+        except Refused as refusal:
+            return refusal.status
+    return 0
+
+
 if "--fork" not in sys.argv:
     add_handlers()
 getattr(api, "set_provider_and_wait", api.set_provider)(GrapevineProvider())
@@ -29,8 +40,8 @@ if "--fork" in sys.argv:
     add_handlers()
 for line in sys.stdin:
     kind, _, flag = json.loads(line).partition(" ")
-    if kind == "events":
-        print(json.dumps(events), flush=True)
+    if not flag:
+        print(json.dumps(events if kind == "events" else follow()), flush=True)
         continue
     found = getattr(api.get_client(), f"get_{kind}_details")(flag, DEFAULTS[kind])
     print(json.dumps([found.value, found.reason, found.error_code and found.error_code.value]),

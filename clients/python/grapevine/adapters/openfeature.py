@@ -28,6 +28,10 @@ _CHECK_SECONDS = 0.5  # Followed keys do not signal that they have become stale.
 _RETRY_SECONDS = 5
 _NO_COPY = "the daemon has not sent the flags, and there is no saved copy"
 _NUMBER = re.compile(r"\s*-?\d{1,400}(\.\d+)?(e[+-]?\d+)?\s*", re.ASCII | re.IGNORECASE)
+# The log shows only a short word or number, because any other value may be a secret.
+_HARMLESS = re.compile(r"[A-Za-z]{0,8}|[0-9.,-]{1,3}")
+# As many as a prefix can have keys. At the limit all are forgotten, and may be logged once more.
+_LOGGED_MAX = 10_000
 
 
 class GrapevineProvider(AbstractProvider):
@@ -40,6 +44,7 @@ class GrapevineProvider(AbstractProvider):
         self._keys: FollowedKeys | None = None
         self._is_open = False
         self._watchers: dict[int, object] = {}  # Has a token for the thread of each process.
+        self._logged: dict[int, object] = {}  # By the hash of a key and its unreadable value.
 
     def get_metadata(self) -> Metadata:
         return Metadata(name="Grapevine")
@@ -106,23 +111,43 @@ class GrapevineProvider(AbstractProvider):
             return fail(ErrorCode.PROVIDER_NOT_READY, _NO_COPY)
         if not (entry := keys.get(key)):
             return fail(ErrorCode.FLAG_NOT_FOUND, f"there is no key '{key}'")
+        text = _text_of(entry)
         try:
-            value = parse(_text_of(entry))
+            value = parse(text)
         except (ValueError, RecursionError) as error:
+            self._log_unreadable(key, text, kind)
             return fail(ErrorCode.PARSE_ERROR, f"'{key}' is not JSON: {error}")
         if value is None:
+            self._log_unreadable(key, text, kind)
             return fail(ErrorCode.TYPE_MISMATCH, f"'{key}' is not {kind}")
         # Older versions of the SDK have no name for the first reason.
         return FlagResolutionDetails(value, reason="STALE" if keys.is_stale else Reason.STATIC)
 
+    def _log_unreadable(self, key: str, text: str, kind: str) -> None:
+        """The SDK returns the default silently, so nobody else reports such a value."""
+        pair, token = hash((key, text)), object()
+        if pair not in self._logged and len(self._logged) >= _LOGGED_MAX:
+            self._logged.clear()
+        if self._logged.setdefault(pair, token) is not token:  # A lock would not survive a fork.
+            return
+        background_log.warning(
+            "grapevine: the value%s of '%s' is not %s, so the program uses its default; "
+            "correct it with 'grapevine state put', or read it as another type",
+            f" '{text.strip()}'" if _HARMLESS.fullmatch(text.strip()) else "",
+            key,
+            kind,
+        )
+
     def _follow(self) -> FollowedKeys | None:
         """After a refusal, the earlier copy stays in use."""
         try:
-            self._keys = self._client.follow(self._prefix, saved=True)
+            keys = FollowedKeys(self._client._session, self._prefix, saved=True)
+            keys._open(tolerates_oversize=True)
         except Error as error:
             background_log.error("grapevine: no flags: %s", error)
             return None
-        return self._keys
+        self._keys = keys
+        return keys
 
     def _watch(self, token: object, reported: ProviderEvent | None) -> None:
         keys, retry_at = self._keys, time.monotonic() + (_RETRY_SECONDS if reported else 0)

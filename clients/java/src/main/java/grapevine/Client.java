@@ -173,6 +173,16 @@ public final class Client implements AutoCloseable {
     return new FollowedKeys(session, prefix, lookups.folder).open(limit());
   }
 
+  /**
+   * As {@link #followSaved}, but a prefix above the daemon's limit also begins with the saved copy.
+   * It is public for the provider for OpenFeature, which is in another jar.
+   *
+   * @hidden
+   */
+  public FollowedKeys followSavedToleratingOversize(String prefix) {
+    return new FollowedKeys(session, prefix, lookups.folder).tolerateOversize().open(limit());
+  }
+
   public Entry put(String key, String text) {
     return put(key, text.getBytes(UTF_8), Duration.ZERO);
   }

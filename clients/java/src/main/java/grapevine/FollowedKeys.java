@@ -22,6 +22,7 @@ public final class FollowedKeys extends Part {
   private final String prefix;
   private final ListFolder folder; // Null if the copy is not saved.
   private boolean hasStreamFailed;
+  private volatile boolean toleratesOversize;
   private volatile SortedMap<String, Json> current = new TreeMap<>(); // Replaced, never changed.
   private SortedMap<String, Json> reported = current;
   private volatile String listedIn = ""; // The id of the session that keeps it current.
@@ -113,6 +114,16 @@ public final class FollowedKeys extends Part {
     }
   }
 
+  /** Precedes {@link #open}. A prefix above the daemon's limit then begins with the saved copy. */
+  FollowedKeys tolerateOversize() {
+    toleratesOversize = true;
+    return this;
+  }
+
+  private boolean hasToleratedProblem() {
+    return toleratesOversize && problem.status == 422;
+  }
+
   FollowedKeys open(TimeLimit limit) {
     try {
       if (folder != null) return openSaved(limit.atMost(FIRST_KEYS_TIME));
@@ -134,9 +145,10 @@ public final class FollowedKeys extends Part {
     session.add(this, limit);
     synchronized (lock) {
       until(() -> isKnown || problem != null || hasStreamFailed, limit.left());
-      if (!isKnown && problem != null && problem.status != 503) end(problem);
       if (error != null) throw error;
       if (isKnown) return this;
+      // Ending with this problem would delete the file, which a provider of flags still needs.
+      if (problem != null && problem.status != 503 && !hasToleratedProblem()) throw problem;
       folder.withCopy(prefix, this::load);
       String result = isKnown ? "the saved copy is stale" : "there is no saved copy";
       BackgroundLog.warn("no keys below '" + prefix + "' have arrived; " + result);
@@ -184,7 +196,9 @@ public final class FollowedKeys extends Part {
       int status = (int) why.number("status");
       problem = new Refused(status, why.text("detail"), why.text("cure"), why.text("field"));
       listedIn = "";
-      if (isKnown) BackgroundLog.warn("followed keys are stale: " + problem.getMessage());
+      if (isKnown || hasToleratedProblem()) {
+        BackgroundLog.warn("followed keys are stale: " + problem.getMessage());
+      }
     } else if (item.text("type").equals("keys")) {
       SortedMap<String, Json> found =
           item.is("is_whole") ? new TreeMap<>() : new TreeMap<>(current);

@@ -16,11 +16,15 @@ import grapevine.GrapevineException;
 import grapevine.Json;
 import java.lang.System.Logger.Level;
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -34,6 +38,11 @@ public final class GrapevineProvider extends EventProvider {
       "the daemon has not sent the flags, and there is no saved copy";
   private static final Pattern INTEGER = Pattern.compile("-?\\d+");
   private static final Pattern NUMBER = Pattern.compile("-?\\d+(\\.\\d+)?([eE][+-]?\\d+)?");
+  // The log shows only a short word or number, because any other value may be a secret.
+  private static final Pattern HARMLESS = Pattern.compile("[A-Za-z]{0,8}|[0-9.,-]{1,3}");
+  // As many as a prefix can have keys. At the limit all are forgotten, and may be logged once more.
+  private static final int LOGGED_MAX = 10_000;
+  private final Set<UUID> logged = new HashSet<>(); // The hashes of keys with unreadable values.
   private final Client client;
   private final String prefix;
   private volatile FollowedKeys keys;
@@ -113,16 +122,34 @@ public final class GrapevineProvider extends EventProvider {
     if (entry == null) {
       return failure(fallback, ErrorCode.FLAG_NOT_FOUND, "there is no key '" + key + "'");
     }
+    String text = textOf(entry);
     try {
-      T value = parse.apply(textOf(entry));
+      T value = parse.apply(text);
       if (value == null) {
+        logUnreadable(key, text, kind);
         return failure(fallback, ErrorCode.TYPE_MISMATCH, "'" + key + "' is not " + kind);
       }
       String reason = copy.isStale() ? "STALE" : "STATIC";
       return ProviderEvaluation.<T>builder().value(value).reason(reason).build();
     } catch (IllegalArgumentException wrong) {
+      logUnreadable(key, text, kind);
       return failure(fallback, ErrorCode.PARSE_ERROR, "'" + key + "' is " + wrong.getMessage());
     }
+  }
+
+  /** The SDK returns the default silently, so nobody else reports such a value. */
+  private void logUnreadable(String key, String text, String kind) {
+    UUID pair = UUID.nameUUIDFromBytes((key + "\0" + text).getBytes(StandardCharsets.UTF_8));
+    synchronized (logged) {
+      if (logged.contains(pair)) return;
+      if (logged.size() >= LOGGED_MAX) logged.clear();
+      logged.add(pair);
+    }
+    String shown = HARMLESS.matcher(text.strip()).matches() ? " '" + text.strip() + "'" : "";
+    String message =
+        "the value%s of '%s' is not %s, so the program uses its default; "
+            + "correct it with 'grapevine state put', or read it as another type";
+    System.getLogger("grapevine").log(Level.WARNING, message.formatted(shown, key, kind));
   }
 
   private static <T> ProviderEvaluation<T> failure(T fallback, ErrorCode code, String message) {
@@ -173,7 +200,7 @@ public final class GrapevineProvider extends EventProvider {
   /** Null after a refusal. The earlier copy then stays in use. */
   private FollowedKeys follow() {
     try {
-      keys = client.followSaved(prefix);
+      keys = client.followSavedToleratingOversize(prefix);
       return keys;
     } catch (GrapevineException.Closed closed) {
       return null;
