@@ -97,6 +97,11 @@ func (k *FollowedKeys) opened(err error) (*FollowedKeys, error) {
 	if err == nil {
 		return k, nil
 	}
+	if refusal(err).Status == 422 {
+		// Ending with this refusal would delete the file, which a provider of flags still needs.
+		k.session.remove(&k.part, ErrClosed)
+		return nil, err
+	}
 	k.session.remove(&k.part, err)
 	if old := refusal(err); old.Field == "path" {
 		old.Detail, old.Cure = "the daemon is too old to follow keys", "upgrade and restart it"

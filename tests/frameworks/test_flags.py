@@ -1,6 +1,7 @@
 """The four providers with the real SDKs of OpenFeature. All must give the same answers."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -54,7 +55,8 @@ def start(host, sdk, *arguments, program=1, **variables):
 def check_state(flags, event, answer):
     eventually(lambda: [each for each in flags("events") if "CHANGED" not in each][-1:] == [event],
                lambda: f"{event}: {flags('events')} {flags.log()}")
-    assert flags("boolean checkout") == answer
+    # The SDK reports PROVIDER_READY after each start, also if the daemon has not answered yet.
+    becomes(lambda: flags("boolean checkout"), answer, flags.log)
 
 
 def put(host, flag, text):
@@ -117,22 +119,24 @@ def test_an_unreadable_value_is_logged_once_and_shown_only_if_it_is_harmless(hos
 
 @pytest.mark.parametrize("language", COMMANDS)
 def test_the_memory_of_logged_values_has_a_limit(host, language):
+    names = [f"f{number}" for number in range(LOGGED_MAX - 1)]
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda name: put(host, name, "v1"), names))
     flags = start(host, (language, "current"))
     check_state(flags, "PROVIDER_READY", [True, "STATIC", None])
-    names = [f"f{number}" for number in range(100)]
-    for number in range(LOGGED_MAX // len(names)):
-        for name in names[:-1]:
-            put(host, name, f"v{number}")
-        change(host, flags, names[-1], f"v{number}")
-        becomes(lambda: {flags(f"string {name}")[0] for name in names}, {f"v{number}"})
-        for name in names:
-            flags(f"boolean {name}")
-    flags("boolean f0")  # The full memory still has this value.
+    for at in range(0, len(names), 500):  # Python's log drops what exceeds 1,024 waiting lines.
+        some = names[at:at + 500]
+        print(*(f'"boolean {name}"' for name in some), sep="\n", file=flags.process.stdin,
+              flush=True)
+        assert all("TYPE_MISMATCH" in flags.line() for _ in some)
+        becomes(lambda: len(complaints(flags)), at + len(some))
     flags("integer checkout")
-    eventually(lambda: "'flags/checkout'" in complaints(flags)[-1])
-    assert len(complaints(flags)) == LOGGED_MAX + 1
+    flags("boolean f0")  # The memory is full, and still has this value.
+    change(host, flags, "f1", "v2")
+    flags("boolean f1")
     flags("boolean f0")
-    becomes(lambda: complaints(flags)[LOGGED_MAX + 1:], ["of 'flags/f0' is not true or false"])
+    becomes(lambda: complaints(flags)[LOGGED_MAX:],
+            [f"of 'flags/{name}' is not true or false" for name in ("f1", "f0")])
 
 
 def test_above_the_limit_of_a_prefix_a_new_program_uses_the_saved_copy(host, sdk):
