@@ -147,13 +147,14 @@ def test_above_the_limit_of_a_prefix_a_new_program_uses_the_saved_copy(host, sdk
     for number in range(64):  # With the other key, that is more than 4 MiB.
         put(host, f"large{number}", "x" * 65536)
     put(host, "checkout", "false")
-    second, without_copy = start(host, sdk, GRAPEVINE_LISTS=saved), start(host, sdk)
+    second = start(host, sdk, GRAPEVINE_LISTS=saved)
     check_state(second, "PROVIDER_STALE", [True, "STALE", None])
+    # A busy daemon can answer after the second for which `follow` waits.
+    becomes(lambda: second("follow"), 422)
+    without_copy = start(host, sdk)
     check_state(without_copy, "PROVIDER_ERROR", [False, "ERROR", "PROVIDER_NOT_READY"])
     for flags in (second, without_copy):
         eventually(lambda: "too much to follow" in flags.log(), flags.log)
-    # A busy daemon can answer after the second for which `follow` waits.
-    becomes(lambda: second("follow"), 422)
     third = start(host, sdk, GRAPEVINE_LISTS=saved)  # The refusal has left the file.
     check_state(third, "PROVIDER_STALE", [True, "STALE", None])
     for number in range(2):
