@@ -86,7 +86,7 @@ step_lint() {
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
     run_logged mypy --ignore-missing-imports bench/peers/sidebyside bench/throughput/libraries
     run_logged mypy tests/alerts tests/calls tests/consul tests/containers tests/endurance
-    run_logged mypy examples/gossip
+    run_logged mypy examples/gossip examples/presence
     run_logged mypy --ignore-missing-imports examples/pipeline/python
     run_logged mypy packaging tests/packaging examples/raspberry-pi examples/datacenters
     run_logged tools/npm_packages.sh

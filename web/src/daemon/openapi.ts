@@ -983,6 +983,10 @@ export interface components {
         HandlerBody: {
             name: string;
         };
+        WillBody: {
+            topic: string;
+            payload?: string;
+        };
         SqlBody: {
             sql: string;
             parameters?: (string | number | boolean | null)[];
@@ -1506,6 +1510,7 @@ export type LookupBody = components['schemas']['LookupBody'];
 export type FollowBody = components['schemas']['FollowBody'];
 export type RegistrationBody = components['schemas']['RegistrationBody'];
 export type HandlerBody = components['schemas']['HandlerBody'];
+export type WillBody = components['schemas']['WillBody'];
 export type SqlBody = components['schemas']['SqlBody'];
 export type Table = components['schemas']['Table'];
 export type AggregateDefinition = components['schemas']['AggregateDefinition'];
