@@ -18,7 +18,9 @@ let lastAt = 0;
 function listen(redisPort) {
   io = new Server(0);
   io.adapter(
-    redisPort ? createRedisAdapter(new Redis(redisPort), new Redis(redisPort)) : createAdapter(),
+    redisPort
+      ? createRedisAdapter(new Redis(redisPort), new Redis(redisPort))
+      : createAdapter({ name: "bench" }),
   );
   return io.httpServer.address().port;
 }

@@ -174,7 +174,8 @@ def _typescript(folder: pathlib.Path) -> Iterator[str]:
             _code(*sorted(sources.glob("*.ts"))), flags=re.M | re.S)}
     for entry, target in json.loads((folder / "package.json").read_text())["exports"].items():
         prefix = entry.removeprefix(".").removeprefix("/")
-        for name in _typescript_exports(sources / f"{pathlib.Path(target).stem}.ts"):
+        file = target if isinstance(target, str) else target["default"]  # A text until 0.7.0.
+        for name in _typescript_exports(sources / f"{pathlib.Path(file).stem}.ts"):
             path = f"{prefix}.{name}".removeprefix(".")
             yield path
             for use in _typescript_uses(name, declarations):

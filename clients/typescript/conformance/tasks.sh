@@ -25,7 +25,7 @@ with_scripts() (
 
 task_format() {
     tools
-    npx prettier --write --log-level warn src examples conformance
+    npx prettier --write --log-level warn build.js src examples conformance
     with_scripts prettier --write --log-level warn --print-width 100
 }
 

@@ -47,6 +47,11 @@ export class Client extends Closable {
     this._lists = new SharedLists(this.#session);
   }
 
+  /** @internal */
+  get _session(): Session {
+    return this.#session;
+  }
+
   /** Flushes its publishers, deregisters its instances, and ends all else that it has made. */
   close(options: Abortable): Promise<void>;
   close(): Promise<void>;

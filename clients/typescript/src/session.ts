@@ -61,6 +61,8 @@ export abstract class Part extends Closable {
   }
   /** @internal */
   accepted?(answer: { cursor: string }): void;
+  /** @internal A part that has this stays after a refusal, and the next session puts it again. */
+  refused?(refusal: Refused): void;
   /** @internal */
   silenceEnded?(): void;
   /** @internal */
@@ -247,6 +249,10 @@ export class Session {
         error.status < 500 &&
         (![401, 404, 429].includes(error.status) || error.field === "path");
       if (!isFinal) return this.#drop(error);
+      if (part.refused) {
+        part.attachedTo = "";
+        return part.refused(error);
+      }
       this.#parts.delete(part.name);
       part.end(error);
       throw error;
@@ -255,7 +261,8 @@ export class Session {
 
   async #delete(part: Part): Promise<void> {
     part.end(new Closed("it is closed"));
-    if (this.#parts.has(part.name) && this.id) {
+    const wasRefused = part.refused && !part.attachedTo;
+    if (this.#parts.has(part.name) && this.id && !wasRefused) {
       await this.#request("DELETE", `parts/${part.name}`).then(
         () => (part.isDeleted = true),
         (error) => this.#drop(error), // The end of the stream ends the part too.

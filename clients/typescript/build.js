@@ -1,0 +1,12 @@
+// Compiles the package as ES modules and as CommonJS. Both package.json files run it.
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+
+const cwd = new URL(".", import.meta.url);
+const compiler = createRequire(import.meta.url).resolve("typescript/bin/tsc");
+for (const project of ["tsconfig.json", "tsconfig.cjs.json"])
+  execFileSync(process.execPath, [compiler, "--project", project], { cwd, stdio: "inherit" });
+// Node and bundlers read the package.json that is nearest to a file.
+const settings = { type: "commonjs", browser: { "./node.js": false } };
+writeFileSync(new URL("dist/cjs/package.json", cwd), JSON.stringify(settings));

@@ -1,0 +1,135 @@
+// The sending side of Socket.IO's adapter and emitter. Node only.
+import { randomBytes } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
+import { Client } from "./client.js";
+import { Refused, toError, Unavailable } from "./errors.js";
+import { encodeMessage } from "./json_with_bytes.js";
+import { PublishError, type PublishFailure } from "./publish_error.js";
+import type { Publisher } from "./publisher.js";
+import type { Options } from "./values.js";
+
+export const MESSAGE_BYTES_MAX = 1 << 20;
+const WAITING_BYTES_MAX = 32 << 20; // At the limit, messages are dropped.
+const NOTICE_PAUSE_MS = 1000;
+export const CLIENT_OPTIONS = "overlay url token tokenFile state ca timeoutMs onError".split(" ");
+
+/** The uid of a message that is not from a server. Version 0.7.0 counts any other uid as one. */
+export const NO_SERVER = "";
+/** The recipient of a message for all servers. */
+export const ALL = "all";
+
+/** Says that the sender with the uid `droppedBy` has dropped messages. */
+export type LossNotice = { uid: typeof NO_SERVER; droppedBy: string };
+
+export function checkName(name: unknown): string {
+  if (typeof name === "string" && /^[\w-]{1,80}$/.test(name)) return name;
+  throw new TypeError(`the name '${String(name)}' is wrong; use 1 to 80 letters, digits, - and _`);
+}
+
+export function checkSize(payload: Uint8Array): Uint8Array {
+  if (payload.length <= MESSAGE_BYTES_MAX) return payload;
+  const size = `the message has ${payload.length} bytes`;
+  throw new RangeError(`${size}; send at most ${MESSAGE_BYTES_MAX}`);
+}
+
+/** Publishes the messages of one sender in order, and notifies the servers when it drops any. */
+export class Outbox {
+  readonly uid = randomBytes(8).toString("hex");
+  readonly client: Client;
+  readonly report: (error: unknown) => void;
+  isClosed = false;
+  readonly #publisher: Publisher;
+  #waitingBytes = 0;
+  #eventCount = 0;
+  #lastContent = -1; // The number of the last event whose loss needs a notice.
+  #needsNotice = false;
+  #isNotifying = false;
+  #isForbidden = false; // The daemon has refused the token, so the notice waits for a message.
+
+  constructor(
+    private readonly name: string,
+    options: Options,
+  ) {
+    const log = options.onError ?? ((error) => console.warn(`grapevine: ${error.message}`));
+    const onError = (error: Error) => {
+      if (error instanceof PublishError) for (const each of error.failures) this.#noteFailure(each);
+      log(error);
+    };
+    this.report = (error) => log(toError(error));
+    this.client = new Client({ ...options, onError });
+    this.#publisher = this.client.publisher();
+  }
+
+  /** `to` is `ALL`, or the uid of a server. */
+  topic(to: string): string {
+    return `socketio.${this.name}.${to}`;
+  }
+
+  /** `isContent`: the servers must get a notice if it is lost, unlike for a heartbeat. */
+  send(to: string, payload: Uint8Array, isContent: boolean): void {
+    if (this.#waitingBytes + payload.length > WAITING_BYTES_MAX) {
+      const waiting = `${this.#waitingBytes} bytes already wait for the daemon`;
+      return this.drop(new Unavailable(`${waiting}; the limit is ${WAITING_BYTES_MAX}`), isContent);
+    }
+    if (this.#needsNotice) void this.#notify();
+    this.#publish(to, payload, isContent);
+  }
+
+  /** For a message that cannot be sent. */
+  drop(cause: unknown, isContent: boolean): void {
+    if (isContent) {
+      this.#needsNotice = true;
+      void this.#notify();
+    }
+    const reason = toError(cause).message;
+    this.report(new Error(`other Socket.IO servers do not get a message: ${reason}`, { cause }));
+  }
+
+  /** Waits until all messages are published or have failed. */
+  close(): Promise<void> {
+    if (this.#needsNotice && !this.isClosed) this.#publishNotice();
+    this.isClosed = true;
+    return this.client.close();
+  }
+
+  #publish(to: string, payload: Uint8Array, isContent: boolean): void {
+    const size = payload.length;
+    if (isContent) this.#lastContent = this.#eventCount;
+    this.#eventCount++;
+    this.#waitingBytes += size;
+    const release = () => void (this.#waitingBytes -= size);
+    // The publisher reports later failures itself.
+    this.#publisher.publish(this.topic(to), payload).then(release, this.report);
+  }
+
+  #noteFailure({ first, error }: PublishFailure): void {
+    if (this.#lastContent < first) return;
+    this.#needsNotice = true;
+    this.#isForbidden = error instanceof Refused && [401, 403].includes(error.status);
+    if (!this.#isForbidden) void pause().then(() => this.#notify());
+  }
+
+  /** One notice is under way at a time, so a long outage gives the servers only a few. */
+  async #notify(): Promise<void> {
+    if (this.#isNotifying) return;
+    this.#isNotifying = true;
+    while (this.#needsNotice && !this.isClosed) {
+      this.#publishNotice();
+      await Promise.allSettled([this.#publisher.flush()]); // `#noteFailure` gets the failures.
+      await pause();
+      if (this.#isForbidden) break;
+    }
+    this.#isNotifying = false;
+  }
+
+  #publishNotice(): void {
+    this.#needsNotice = this.#isForbidden = false;
+    const notice: LossNotice = { uid: NO_SERVER, droppedBy: this.uid };
+    this.#publish(ALL, encodeMessage(notice), true);
+  }
+}
+
+/** It does not keep a job running that has ended. */
+function pause(): Promise<void> {
+  return setTimeout(NOTICE_PAUSE_MS, undefined, { ref: false });
+}
