@@ -30,7 +30,8 @@ install_node() {
     npm install --prefer-offline "$library"
     [[ $(ls node_modules) == grapevine-client ]] # The library brings no framework.
     read -ra packages < <(choose \
-        'socket.io@4.8.4 @openfeature/server-sdk@1.23.0 @socket.io/redis-adapter@8.3.0 ioredis@5' \
+        'socket.io@4.8.4 @openfeature/server-sdk@1.23.0 @socket.io/redis-adapter@8.3.0 ioredis@5
+            @socket.io/redis-emitter@5.1.0' \
         'socket.io@4.7.5 socket.io-adapter@2.5.5 @openfeature/server-sdk@1.13.5')
     npm install --prefer-offline "${packages[@]}" socket.io-client@4.8.4 ws@8
     cp "$HERE"/programs/*.js .
@@ -41,6 +42,18 @@ install_node() {
     # The other application has no name, so the adapter guesses one.
     sed 's/{ name: "shop" }//' server.js >other/server.js
     guide_block js 2 >example.js
+    if [[ $AGE == current ]]; then install_node_0_7_0; fi
+}
+
+# The same server in the folder 0.7.0, with the library of that release.
+install_node_0_7_0() {
+    local library=0.7.0/node_modules/grapevine-client
+    mkdir -p "$library"
+    git -C "$ROOT" archive 4fff0c88:clients/typescript src package.json tsconfig.json |
+        tar -C "$library" -x
+    local tools=$CLONE/clients/typescript/node_modules
+    "$tools/.bin/tsc" --project "$library" --noCheck --declaration false --typeRoots "$tools/@types"
+    cp package.json server.js commands.js 0.7.0
 }
 
 install_python() {

@@ -2,17 +2,23 @@
 
 import json
 import signal
+import socket
+import subprocess
 import time
 
 import pytest
 
 from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_clients
+from harness.daemons import free_port
 from harness.overlays import stopped
+from harness.processes import Processes
 from harness.waiting import SLOWNESS, becomes, eventually
 from installed import AGES, Program, install
 
 SOCKETS = "io.fetchSockets().then((all) => all.length)"
+SERVER_COUNT = "io.of('/').adapter.serverCount()"
 MEBIBYTE = 1 << 20
+only_current = pytest.mark.parametrize("folder", ["current"], indirect=True)
 
 
 @pytest.fixture(params=AGES)
@@ -28,7 +34,7 @@ def clients(overlay, folder):
 @pytest.fixture
 def start(overlay, folder):
     def start_server(host, script="server.js", **options):
-        more = {"OPTIONS": json.dumps(options)} if options else {}
+        more = {"OPTIONS": json.dumps({"name": "shop"} | options)} if options else {}
         return overlay.enter_context(
             Program(folder, "node", script, PORT=0, GRAPEVINE_STATE=host.state, **more))
     return start_server
@@ -113,7 +119,7 @@ def test_the_first_request_of_a_server_knows_the_others(hosts, start, clients):
 
 def test_applications_do_not_hear_each_other_and_a_token_limits_one(hosts, start, clients):
     token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", "socketio.example-shop.>").strip()
+                        "--topic", "socketio.shop.>").strip()
     shops = [start(hosts[0]), start(hosts[1], token=token)]
     wait_for_each_other(shops)
     other, intruder = start(hosts[0], "other/server.js"), start(hosts[1], token=token, name="other")
@@ -133,9 +139,11 @@ def test_what_is_too_large_or_wrong_costs_only_itself(hosts, start, clients):
     one, two = start_group(start, clients, hosts[:2])
     one(f"void io.emit('unheard', 'x'.repeat({MEBIBYTE}))")
     one("void io.serverSideEmit('fail')")
-    hosts[0].publish("socketio.example-shop.all", "no message")
+    hosts[0].publish("socketio.shop.all", "no message")
     eventually(lambda: two.log().count("another Socket.IO server failed") == 2, two.log)
     assert f"send at most {MEBIBYTE}" in one.log()
+    assert "may be lost (sender_dropped)" in two.log()
+    assert "may be lost" not in one.log()
     one(f"void io.emit('chat', 'x'.repeat({MEBIBYTE - 1000}))")
     becomes(lambda: clients("others().map((all) => all.map((it) => it.length))"),
             [[MEBIBYTE - 1000]] * 2)
@@ -169,3 +177,171 @@ def test_a_server_without_its_daemon_serves_its_clients_and_is_told_afterwards(h
     one.process.stdin.close()
     assert one.process.wait(30) == 0  # Its client would wait for 60 seconds.
     assert "were not published" in one.log()
+
+
+@pytest.fixture
+def redis_port():
+    with Processes() as processes:
+        port = free_port(socket.SOCK_STREAM)
+        processes.launch("redis", "redis-server", "--bind", "127.0.0.1", "--port", port,
+                         "--save", "")
+        eventually(lambda: "Ready to accept" in processes.log("redis"), processes.logs)
+        yield port
+
+
+@only_current
+@pytest.mark.parametrize(("count", "recovery"), [(1, ""), (2, ""), (2, "on")])
+def test_clients_receive_the_same_as_with_redis(hosts, folder, redis_port, count, recovery):
+    def run(port):
+        states = [host.state for host in hosts[:count]]
+        with Program(folder, "node", "everyday.js", port, *states, RECOVERY=recovery) as program:
+            line = program.line()
+            assert line, program.log()
+            assert port or program.log() == ""
+            return json.loads(line)
+
+    ours = run(0)
+    assert ours == run(redis_port)
+    assert ours["emit, then leave"] == {"ann": [["over"], ["end"]],
+                                        "bob": [["over"], ["left"], ["end"]],
+                                        "cy": [["over"], ["left"], ["end"]]}
+
+
+def test_the_end_of_a_server_settles_what_waits_for_it(hosts, start, clients):
+    one, asked = start_group(start, clients, hosts[:2])
+    silent = start(hosts[2])
+    wait_for_each_other([one, asked, silent])
+    one("record()")
+    clients("void clients[1].socket.off('ask').on('ask', () => clients[1].others.push('asked'))")
+    with stopped(silent.process):
+        one("void (globalThis.answers = io.timeout(60000).emitWithAck('ask'))")
+        becomes(lambda: clients("others()[1]"), ["asked"])
+        silent.process.kill()
+    asked.process.terminate()
+    assert one("answers.then((all) => all.length)") == 1
+    becomes(lambda: one("events.filter((it) => it.ended).length"), 2)
+    assert one(SERVER_COUNT) == 1
+
+
+def test_a_will_ends_only_the_connection_that_has_left_it(hosts, start):
+    def beat(connection):
+        return {"uid": "peer", "beat": 1, "namespaces": ["/"], "connection": connection}
+
+    def will(connection):
+        return {"uid": "", "ended": "peer", "connection": connection}
+
+    last_message = {"uid": "peer", "nsp": "/", "type": 9, "data": {"packet": ["last"]}}
+    server = start(hosts[0])
+    wait_for_each_other([server])
+    server("void io.on('last', () => notices.push('last'))")
+    for messages, count in (([beat(1), will(1)], 1),
+                            ([beat(2), will(2), beat(2), last_message], 1),
+                            ([beat(3), will(3), beat(4)], 2),
+                            ([beat(5), beat(6), will(5)], 2)):
+        assert server(f"countAfter({json.dumps(messages)})") == count, messages
+    assert server("notices") == ["last"]
+
+
+def test_a_server_announces_itself_when_it_reconnects(hosts, start):
+    one, two = start(hosts[0]), start(hosts[1])
+    wait_for_each_other([one, two])
+    two("record()")
+    hosts[0].stop()
+    hosts[0].start()
+    eventually(lambda: two("events.some((it) => it.connection > 1 && it.beat === -1)"))
+    assert two(SERVER_COUNT) == 2
+
+
+def test_a_sender_that_has_dropped_messages_tells_the_receivers(hosts, start):
+    one, two = start(hosts[0], timeoutMs=1000), start(hosts[1], name="shop")
+    wait_for_each_other([one, two])
+    hosts[0].stop()
+    one("void io.emit('chat', 'dropped')")
+    eventually(lambda: one.log().count("were not published") >= 2, one.log)  # A notice too.
+    hosts[0].start()
+    eventually(lambda: "may be lost (sender_dropped)" in two.log(), two.log)
+    eventually(lambda: "missed" in two("notices"))
+
+
+@only_current
+def test_servers_of_0_7_0_work_with_these_and_count_only_servers(overlay, hosts, folder, start,
+                                                                 clients):
+    old, new = servers = [start(hosts[0], "0.7.0/server.js"), start(hosts[1])]
+    wait_for_each_other(servers)
+    assert old("typeof io.of('/').adapter.allRooms") == "undefined"
+    for server in servers:
+        clients(f"connect('socket.io', {server('port')})")
+    for server in servers:
+        assert server(SOCKETS) == 2
+        assert len(server("io.timeout(30000).emitWithAck('ask')")) == 2
+        assert len(server("io.serverSideEmitWithAck('who')")) == 1
+
+    new(f"void io.emit('unheard', 'x'.repeat({MEBIBYTE}))")  # A notice of loss follows.
+    new("void io.emit('chat', 'new')")
+    becomes(lambda: clients("others()"), [["new"]] * 2)
+    job = overlay.enter_context(Program(folder, "node", "--input-type=module", "--eval", """
+        import { Emitter } from "grapevine-client/socket.io-emitter";
+        const emitter = new Emitter({ name: "shop" });
+        emitter.emit("chat", "job");
+        await emitter.close();
+        process.exit();""", GRAPEVINE_STATE=hosts[2].state))
+    assert job.process.wait(30) == 0, job.log()
+    becomes(lambda: clients("others()"), [["new", "job"]] * 2)
+    assert [server(SERVER_COUNT) for server in servers] == [2, 2]
+    old("void io.emit('chat', 'old')")
+    becomes(lambda: clients("others()"), [["new", "job", "old"]] * 2)
+
+    new.process.terminate()
+    becomes(lambda: old(SERVER_COUNT), 1)
+    assert old.log() == ""
+
+
+def run_node(folder, *arguments):
+    done = subprocess.run(["node", *arguments], cwd=folder, capture_output=True, text=True,
+                          timeout=60, check=False)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def test_require_works_and_gets_the_modules_where_node_can_load_them(folder):
+    script = """
+        for (const entry of ["fetch", "openfeature", "socket.io", "socket.io-emitter", "testing"])
+          require(`grapevine-client/${entry}`);
+        const { Refused } = require("grapevine-client");
+        import("grapevine-client").then((it) => console.log(String(it.Refused === Refused)));"""
+    can_load = run_node(folder, "--print", "process.features.require_module").stdout == "true\n"
+    assert json.loads(run_node(folder, "--eval", script).stdout) == can_load
+    if can_load:
+        run_node(folder, "--no-experimental-require-module", "--eval", script)
+
+
+def test_an_emitter_refuses_what_it_cannot_send(folder):
+    run_node(folder, "--eval", f"""
+        const {{ throws }} = require("node:assert");
+        const {{ Emitter }} = require("grapevine-client/socket.io-emitter");
+        throws(() => new Emitter(), /needs the option name/);
+        throws(() => new Emitter({{ name: "a.b" }}), /use 1 to 80/);
+        throws(() => new Emitter({{ name: "a", key: "b" }}), /no option 'key'/);
+        const emitter = new Emitter({{ name: "a", state: "nowhere" }});
+        throws(() => emitter.emit("disconnect"), /reserved/);
+        throws(() => emitter.emit("order", 1n), /BigInt/);
+        throws(() => emitter.emit("chat", "x".repeat({MEBIBYTE})), /send at most/);
+        throws(() => emitter.serverSideEmit("who", () => {{}}), /no acknowledgements/);
+        emitter.close();
+        throws(() => emitter.of("/admin").emit("chat"), /is closed/);""")
+
+
+@only_current
+@pytest.mark.parametrize(("package", "script", "warning"), [
+    ("shop", "main.js", ""),
+    ("server", "main.js", "guessed the name 'server', which other applications"),
+    ("shop", "node_modules/launcher.js", "guessed the name 'shop', from the working folder")])
+def test_a_risky_guess_of_the_name_is_logged(folder, tmp_path_factory, package, script, warning):
+    project = tmp_path_factory.mktemp("project")
+    (project / "node_modules").mkdir()
+    (project / "node_modules/grapevine-client").symlink_to(folder / "node_modules/grapevine-client")
+    (project / "package.json").write_text(json.dumps({"name": package}))
+    (project / script).write_text(
+        'import("grapevine-client/socket.io").then((it) => it.createAdapter());')
+    log = run_node(project, script).stderr
+    assert warning in log if warning else log == ""
