@@ -40,12 +40,13 @@ Arrival arrival_of(const wire::EventFragment& fragment, MemberId from) {
             is_large(fragment.total_bytes)};
 }
 
-/// Other members push copies, and the parts of the newest event may have been under way already.
+/// Other members push copies, and the source pushes all parts of a small event while it is new.
 RequestWindow::Sample sample_of(const wire::EventFragment& fragment, MemberId from,
                                 const Repair& repair, const Stream& stream) {
-    const bool is_newest = fragment.sequence.value() == stream.known();
-    const bool may_be_pushed =
-        from != repair.source || (is_newest && !is_large(fragment.total_bytes));
+    // A copy can wait a millisecond for others. The events of other channels have no age.
+    const bool is_new = fragment.stream.channel == 0 ? fragment.age_ms <= 1
+                                                     : fragment.sequence.value() == stream.known();
+    const bool may_be_pushed = from != repair.source || (is_new && !is_large(fragment.total_bytes));
     return may_be_pushed ? RequestWindow::Sample::ambiguous : RequestWindow::Sample::certain;
 }
 
