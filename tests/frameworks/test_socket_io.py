@@ -331,6 +331,16 @@ def test_an_emitter_refuses_what_it_cannot_send(folder):
         throws(() => emitter.of("/admin").emit("chat"), /is closed/);""")
 
 
+def test_a_job_whose_messages_are_lost_fails(folder):
+    run_node(folder, "--eval", """
+        const { rejects } = require("node:assert");
+        const { Emitter } = require("grapevine-client/socket.io-emitter");
+        const emitter = new Emitter({ name: "a", state: "nowhere", timeoutMs: 100, onError() {} });
+        emitter.emit("chat");
+        process.exitCode = 1;
+        rejects(emitter.close(), /have not got all messages/).then(() => process.exitCode = 0);""")
+
+
 @only_current
 @pytest.mark.parametrize(("package", "script", "warning"), [
     ("shop", "main.js", ""),

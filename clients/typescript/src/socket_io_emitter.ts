@@ -123,9 +123,12 @@ export class Emitter<Events extends EventsMap = AnyEvents> extends BroadcastOper
     send(this.outbox, { uid: NO_SERVER, nsp: this.nsp, type: SERVER_SIDE_EMIT, data: { packet } });
   }
 
-  /** Await it before `process.exit`. Messages that have failed go to `onError`. */
-  close(): Promise<void> {
-    return this.outbox.close();
+  /** Await it before `process.exit`. It rejects if a message was lost, so that a job fails. */
+  async close(): Promise<void> {
+    await this.outbox.close();
+    const cause = this.outbox.firstLoss;
+    if (cause)
+      throw new Error(`the servers have not got all messages: ${cause.message}`, { cause });
   }
 }
 

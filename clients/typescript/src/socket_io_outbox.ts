@@ -38,6 +38,8 @@ export class Outbox {
   readonly client: Client;
   readonly report: (error: unknown) => void;
   isClosed = false;
+  /** Why the first message was lost, if one was. */
+  firstLoss?: Error;
   readonly #publisher: Publisher;
   #waitingBytes = 0;
   #eventCount = 0;
@@ -78,6 +80,7 @@ export class Outbox {
   /** For a message that cannot be sent. */
   drop(cause: unknown, isContent: boolean): void {
     if (isContent) {
+      this.firstLoss ??= toError(cause);
       this.#needsNotice = true;
       void this.#notify();
     }
@@ -104,6 +107,7 @@ export class Outbox {
 
   #noteFailure({ first, error }: PublishFailure): void {
     if (this.#lastContent < first) return;
+    this.firstLoss ??= error;
     this.#needsNotice = true;
     this.#isForbidden = error instanceof Refused && [401, 403].includes(error.status);
     if (!this.#isForbidden) void pause().then(() => this.#notify());
