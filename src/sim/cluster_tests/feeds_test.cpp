@@ -161,15 +161,15 @@ TEST(Feeds, a_large_event_among_small_ones_does_not_make_a_backlog_look_larger) 
 TEST(Feeds, a_slow_feed_returns_if_datagrams_are_slower_and_only_then_is_its_rate_reported) {
     Group group(world_config(2, protocol::Profile::lan, 1));
     World& world = group.world;
-    std::uint64_t count = publish_busily(world, 0, 200ms);
+    publish_busily(world, 0, 200ms);
     world.connections().faults().bytes_per_second = 1'000'000;
     NetworkConfig thin = world.network().config();
     thin.delay_min = 10ms;
     thin.link_capacity = 4;
     world.network().configure(thin);
-    count += publish_busily(world, 0, 1s, 2);
+    publish_busily(world, 0, 1s, 2);
     EXPECT_EQ(group.events(0).pressure_heard, 0U);
-    count += publish_busily(world, 0, 2s);
+    publish_busily(world, 0, 2s);
     EXPECT_EQ(group.events(1).feed_yields, 1U);
     EXPECT_EQ(group.served(), 1U);
     EXPECT_GT(group.events(0).pressure_heard, 0U);
