@@ -24,7 +24,7 @@ void play(ByteView frame) {
     client.want(now, kPeer, kStream);
     client.opened(now, kPeer);
     client.subscribe(now, kPeer, kStream,
-                     events.begin_feed(kStream, kPeer).value_or(EventSequence(1)));
+                     events.begin_feed(now, kStream, kPeer).value_or(EventSequence(1)));
     client.handle(now, kPeer, frame);
     drain(client, Overloaded{[&](FeedClient::Received& received) {
                                  if (!events.handle_run(now, kPeer, received.run, received.highest))

@@ -21,7 +21,9 @@ function configuration(proxy: Proxy, address: string, upstream: string): string 
     return `defaults\n mode http\n timeout connect 60s\n timeout client 60s\nfrontend site\n bind ${address}\n${recipe(proxy, upstream)}`;
   }
   const folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`).join(" ");
-  return `daemon off; master_process off; pid nginx.pid; events {}
+  // Root without capabilities cannot give these folders to nginx's default user.
+  const user = process.getuid?.() === 0 ? "user root;" : "";
+  return `${user} daemon off; master_process off; pid nginx.pid; events {}
     http { access_log off; ${folders} server { listen ${address}; ${recipe(proxy, upstream)} } }`;
 }
 
