@@ -102,6 +102,9 @@ public:
     /// Puts `Overlay::publish` in that way.
     virtual void publish(const std::string& overlay, Publication wanted,
                          Reply<PublishReceipt> reply);
+    /// Puts `OverlayMap::state` in that way. The reply can come within the call.
+    virtual void read_key(const std::string& overlay, const std::string& key,
+                          const std::string& elements_after, Reply<StateEntryView> reply);
 
     /// Refused (unavailable) while a running overlay has not found the members of its `wait_for`.
     /// Then nothing may be answered that speaks for the whole overlay.
@@ -242,6 +245,13 @@ inline void Control::publish(const std::string& overlay, Publication wanted,
         [event = std::move(wanted)](Overlay& target, Reply<PublishReceipt> published) mutable {
             target.publish(std::move(event), std::move(published));
         },
+        std::move(reply));
+}
+
+inline void Control::read_key(const std::string& overlay, const std::string& key,
+                              const std::string& elements_after, Reply<StateEntryView> reply) {
+    on(
+        overlay, [key, elements_after](OverlayMap& map) { return map.state(key, elements_after); },
         std::move(reply));
 }
 

@@ -354,11 +354,9 @@ bool has_partial_view(Service& service, const Call& call) {
 }
 
 void get_state(Service& service, const CallPointer& call) {
-    ask(
-        service, call,
-        [key = call->path_value("key"), after = call->query_value("elements_after").value_or("")](
-            control::OverlayMap& overlay) { return overlay.state(key, after); },
-        reply_entry_if_wanted);
+    service.control().read_key(call->path_value("overlay"), call->path_value("key"),
+                               call->query_value("elements_after").value_or(""),
+                               answer(call, reply_entry_if_wanted));
 }
 
 void handle_get_state(Service& service, const CallPointer& call) {

@@ -103,6 +103,20 @@ void Host::publish(const std::string& overlay, control::Publication wanted,
     if (!is_passed) Control::publish(overlay, std::move(wanted), std::move(reply));
 }
 
+// Waking the overlay's thread, and being woken by it, takes longer than the rest of the request.
+void Host::read_key(const std::string& overlay, const std::string& key,
+                    const std::string& elements_after,
+                    control::Reply<control::StateEntryView> reply) {
+    const auto entry = overlays_.find_running(overlay);
+    std::optional<Outcome<control::StateEntryView>> found;
+    const bool is_read = entry && (*entry)->worker->try_visit([&] {
+        if (const auto map = control::part_of<control::OverlayMap>(*(*entry)->pump))
+            found = (*map)->state(key, elements_after);
+    });
+    if (is_read && found) return reply(*std::move(found));
+    Control::read_key(overlay, key, elements_after, std::move(reply));
+}
+
 std::function<void(std::move_only_function<void()>)> Host::way_home() const {
     const auto run = lifetime_.guard([](std::move_only_function<void()>& task) { task(); });
     return [&loop = loop_, run](std::move_only_function<void()> task) {

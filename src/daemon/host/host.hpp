@@ -116,6 +116,9 @@ public:
     std::shared_ptr<control::Log> log(const std::string& overlay) override;
     void publish(const std::string& overlay, control::Publication wanted,
                  control::Reply<control::PublishReceipt> reply) override;
+    void read_key(const std::string& overlay, const std::string& key,
+                  const std::string& elements_after,
+                  control::Reply<control::StateEntryView> reply) override;
     Outcome<void> check_view(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Aggregates>> aggregates(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Services>> services(const std::string& overlay) override;
