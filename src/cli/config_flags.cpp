@@ -47,6 +47,7 @@ bool is_of_native_overlay(const daemon::Key& key) {
 ConfigFlags::ConfigFlags(Command* command, Keys keys) {
     for (const daemon::Key& key : daemon::config_keys()) {
         if (key.name == "config" || key.where == daemon::Key::Where::only_in_file) continue;
+        if (key.where == daemon::Key::Where::not_as_flag) continue;
         if (keys == Keys::of_overlay && !is_of_native_overlay(key)) continue;
         CLI::Option* option =
             command->app.add_option(key.flag(), given_[std::string(key.name)], flag_help(key));

@@ -34,7 +34,13 @@ struct Setting {
     /// When a change takes effect. A reload closes and opens an overlay again for its settings that
     /// are `at_restart`; those of the daemon wait for its next start.
     enum class Change : std::uint8_t { at_restart, at_reload };
-    enum class Where : std::uint8_t { everywhere, not_in_file, not_over_api, only_in_file };
+    enum class Where : std::uint8_t {
+        everywhere,
+        not_in_file,
+        not_over_api,
+        only_in_file,
+        not_as_flag,  ///< A secret, which other users would see in the list of processes.
+    };
     using Field =
         std::variant<std::monostate, std::optional<std::string> OverlaySpec::*,
                      std::optional<std::int64_t> OverlaySpec::*, std::optional<bool> OverlaySpec::*,

@@ -189,6 +189,7 @@ private:
         GV_TRY_VOID(check_rings(config_));
         tokens_ = GV_TRY(open_token_book(store_, config_.http.token_file));
         metrics_token_ = GV_TRY(read_metrics_token(config_.http.metrics_token_file));
+        tokens_->set_client_token(GV_TRY(read_client_token(config_.http)));
         api::Options options;
         options.defer = [this](std::function<void()> step) {
             loop_.post_yielding(std::move(step));

@@ -105,13 +105,18 @@ Outcome<void> check_metrics_token(const Config& config) {
     return {};
 }
 
+Outcome<void> check_client_token(const Config& config) {
+    GV_TRY_VOID(read_client_token(config.http));
+    return {};
+}
+
 }  // namespace
 
 std::vector<Refusal> check_named_files(const Config& config) {
     std::vector<Refusal> refusals;
     for (const Outcome<void>& checked :
          {check_state_path(config.state_folder), check_state_owner(config),
-          check_token_path(config), check_metrics_token(config),
+          check_token_path(config), check_metrics_token(config), check_client_token(config),
           check_certificate(config.http.tls_certificate, config.http.tls_key),
           check_old_settings(config.gossiperl)}) {
         if (checked) continue;

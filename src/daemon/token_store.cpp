@@ -178,6 +178,34 @@ void report_token_file(const api::TokenBook& book, const std::string& file) {
     }
 }
 
+/// 128 bits as hexadecimal digits.
+constexpr std::size_t kSecretLengthMin = 32;
+
+/// A token that the user has chosen. Files and Kubernetes' Secrets often end with a line feed.
+std::optional<std::string> secret_in(std::string_view content) {
+    const std::string_view text = trim(content, kBlanksAndLineEnds);
+    const auto is_visible = [](char letter) { return letter > ' ' && letter <= '~'; };
+    if (text.size() < kSecretLengthMin || text.size() > kTextMax ||
+        !std::ranges::all_of(text, is_visible))
+        return std::nullopt;
+    return std::string(text);
+}
+
+/// Empty if no file is named. `key` is the setting that names it.
+Outcome<std::string> read_secret(const std::string& file, const char* key) {
+    if (file.empty()) return std::string();
+    auto content = runtime::read_text_file(file, kTextMax, Encoding::like_ascii);
+    if (!content) {
+        content.error().field = key;
+        return content;
+    }
+    if (const auto secret = secret_in(*content)) return *secret;
+    return refuse(
+        Refusal::Code::invalid,
+        fmt::format("{} must hold one word of at least {} ASCII characters", file, kSecretLengthMin),
+        "write the output of 'grapevine keys generate' into it", key);
+}
+
 }  // namespace
 
 Outcome<std::string> read_token_file(const std::string& file) {
@@ -199,22 +227,22 @@ Outcome<std::string> read_token_file(const std::string& file) {
 }
 
 Outcome<std::string> read_metrics_token(const std::string& file) {
-    // 128 bits as hexadecimal digits.
-    constexpr std::size_t kLengthMin = 32;
-    constexpr const char* kKey = "http.metrics_token_file";
-    if (file.empty()) return std::string();
-    auto content = runtime::read_text_file(file, kTextMax, Encoding::like_ascii);
-    if (!content) {
-        content.error().field = kKey;
-        return content;
+    return read_secret(file, "http.metrics_token_file");
+}
+
+Outcome<std::string> read_client_token(const HttpConfig& http) {
+    constexpr const char* kKey = "http.client_token";
+    if (http.client_token.empty())
+        return read_secret(http.client_token_file, "http.client_token_file");
+    if (!http.client_token_file.empty()) {
+        return refuse(Refusal::Code::invalid, "is set together with http.client_token_file",
+                      "remove one of the two", kKey);
     }
-    std::string text(trim(*content, kBlanksAndLineEnds));
-    const auto is_visible = [](char letter) { return letter > ' ' && letter <= '~'; };
-    if (text.size() >= kLengthMin && std::ranges::all_of(text, is_visible)) return text;
-    return refuse(
-        Refusal::Code::invalid,
-        fmt::format("{} must hold one word of at least {} ASCII characters", file, kLengthMin),
-        "write the output of 'grapevine keys generate' into it", kKey);
+    if (const auto secret = secret_in(http.client_token)) return *secret;
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("must be one word of {} to {} ASCII characters", kSecretLengthMin,
+                              kTextMax),
+                  "use the output of 'openssl rand -hex 32'", kKey);
 }
 
 Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,

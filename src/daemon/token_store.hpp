@@ -5,6 +5,7 @@
 
 #include "api/auth/token_book.hpp"
 #include "base/error.hpp"
+#include "daemon/settings/config.hpp"
 #include "daemon/store_gate.hpp"
 
 namespace grapevine::daemon {
@@ -14,6 +15,10 @@ Outcome<std::string> read_token_file(const std::string& file);
 
 /// The secret in the file of `http.metrics_token_file`; empty if no file is named.
 Outcome<std::string> read_metrics_token(const std::string& file);
+
+/// The secret of `http.client_token` or of its file; empty if neither is set. A refusal never
+/// repeats the secret.
+Outcome<std::string> read_client_token(const HttpConfig& http);
 
 /// The tokens of the API and the logins of pages; the store contains their hashes. The first start
 /// creates the administrator's token and writes it to `token_file`, which only its owner can read.

@@ -73,7 +73,9 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     Instant until = now + kLoginLife;
     const auto maker = std::ranges::find(logins_, offered->rights.giver, &Kept::id);
     if (maker != logins_.end()) until = std::min(until, maker->until);
-    const bool is_local = maker == logins_.end() && !has_token(offered->rights.giver);
+    // A login of the client token ends with the daemon, because a restart can change that secret.
+    const bool is_local = maker == logins_.end() && !has_token(offered->rights.giver) &&
+                          offered->rights.giver != TokenBook::kClientTokenId;
     const WallTime expires_at{login.entry.created_at.unix_ms +
                               (until - now) / std::chrono::milliseconds(1)};
     logins_.push_back(

@@ -173,7 +173,19 @@ Outcome<void> TokenBook::erase(const std::string& id) {
     return {};
 }
 
+void TokenBook::set_client_token(std::string_view secret) {
+    if (secret.empty()) return client_token_.reset();
+    client_token_ = TokenEntry{.id = std::string(kClientTokenId),
+                               .hash = environment_.hash(secret),
+                               .name = "http.client_token",
+                               .scopes = {Scope::read, Scope::publish},
+                               .overlays = {"*"},
+                               .created_at = environment_.wall_now()};
+}
+
 const TokenEntry* TokenBook::recognise(std::string_view token) const {
+    if (client_token_ && equal_in_constant_time(client_token_->hash, environment_.hash(token)))
+        return &*client_token_;
     if (token.size() != kTokenLength || !token.starts_with(kPrefix)) return nullptr;
     const std::string hash = environment_.hash(token);
     const TokenEntry* found = nullptr;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -97,6 +98,12 @@ public:
     /// without one no token can be created.
     [[nodiscard]] Outcome<void> erase(const std::string& id);
 
+    /// The id of the token that the configuration gives.
+    static constexpr std::string_view kClientTokenId = "client";
+    /// Also recognises this secret, which may read and publish on all overlays. It is neither
+    /// stored nor listed. An empty one sets none.
+    void set_client_token(std::string_view secret);
+
     /// The entry of this token, or null. Valid until the next `create` or `erase`.
     [[nodiscard]] const TokenEntry* recognise(std::string_view token) const;
 
@@ -109,6 +116,7 @@ public:
 private:
     Environment environment_;
     std::vector<TokenEntry> entries_;
+    std::optional<TokenEntry> client_token_;
 };
 
 }  // namespace grapevine::api

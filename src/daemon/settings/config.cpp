@@ -34,9 +34,9 @@ constexpr std::size_t kConfigFileBytesMax = 1024 * 1024;
 constexpr std::string_view kLanOverlay = "lan";
 
 /// Variables of the command line and the libraries, which the daemon may inherit.
-constexpr std::array<std::string_view, 8> kCommandLineVariables = {
+constexpr std::array<std::string_view, 9> kCommandLineVariables = {
     "GRAPEVINE_URL", "GRAPEVINE_TOKEN",  "GRAPEVINE_TOKEN_FILE",   "GRAPEVINE_OVERLAY",
-    "GRAPEVINE_CA",  "GRAPEVINE_BINARY", "GRAPEVINE_SERVICE_HOST", "GRAPEVINE_LISTS"};
+    "GRAPEVINE_CA",  "GRAPEVINE_BINARY", "GRAPEVINE_SERVICE_HOST", "GRAPEVINE_LISTS", "GRAPEVINE_NAMESPACE"};
 
 std::string variable(const ConfigSources& sources, const std::string& name) {
     const auto found = sources.environment.find(name);
@@ -550,11 +550,12 @@ void warn_of_readable_secrets(Config& config) {
     const fs::file_status file = fs::status(config.config_file, error);
     const bool is_open = (file.permissions() & fs::perms::others_read) != fs::perms::none;
     // The advice would do harm for /dev/null.
-    if (!fs::is_regular_file(file) || !has_keys || !is_open) return;
+    const bool has_token = !config.http.client_token.empty() &&
+                           variable(config.sources, "GRAPEVINE_HTTP_CLIENT_TOKEN").empty();
+    if (!fs::is_regular_file(file) || !(has_keys || has_token) || !is_open) return;
     config.warnings.push_back(
-        fmt::format("{} may contain overlay keys, and every user of this host can read it; "
-                    "chmod 600 {}",
-                    config.config_file, config.config_file));
+        fmt::format("{} may contain {}, and every user of this host can read it; chmod 600 {}",
+                    config.config_file, has_keys ? "overlay keys" : "a token", config.config_file));
 }
 
 }  // namespace

@@ -51,6 +51,8 @@ struct HttpConfig {
     std::string tls_certificate;  ///< PEM file; empty with `tls_key`: plain HTTP.
     std::string tls_key;
     std::string token_file;          ///< The administrator's token; created at the first start.
+    std::string client_token;        ///< A secret for applications; empty: there is none.
+    std::string client_token_file;   ///< The same secret in a file. At most one of the two is set.
     std::string metrics_token_file;  ///< Empty: there is no such token.
     std::uint32_t connections_max = 0;
     bool is_open_on_loopback = false;  ///< Requests over loopback need no token.

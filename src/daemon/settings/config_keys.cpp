@@ -168,6 +168,12 @@ const OwnKey kDaemonKeys[] = {
         "The file with the administrator's token, which only its owner can read. Created at the "
         "first start.",
         {.default_words = "STATE/token"}),
+    own("http.client_token", at<&Config::http, &HttpConfig::client_token>, KeyType::text, {},
+        "A secret of at least 32 characters. As a token it may read and publish on all overlays, "
+        "so a container or a CI job can get it before the daemon starts.",
+        {.where = Key::Where::not_as_flag}),
+    own("http.client_token_file", at<&Config::http, &HttpConfig::client_token_file>, KeyType::path,
+        {}, "A file with that secret, instead of http.client_token."),
     own("http.anonymous", at<&Config::http, &HttpConfig::is_open_on_loopback>, kAnonymous,
         "Requests without a token: refused, or accepted over loopback (every user of this host, "
         "with all rights).",
