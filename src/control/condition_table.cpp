@@ -128,6 +128,11 @@ constexpr ConditionRule kConditionRules[] = {
      "for 10 seconds another living host has had the name of this one, so DNS and Consul's"
      " API know both only as `NAME-ID`",
      "give one of them another `name`, and restart its daemon"},
+    {ConditionKind::never_joined, "never_joined", Severity::warning, ConditionScope::overlay,
+     "this daemon has never met another member, although a seed is another host. It is shown with "
+     "`alone`, but `/v1/ready?without=never_joined` answers 503 from the start",
+     "follow the cure of `alone`; after a rotation, give this daemon the new key",
+     ConditionAudience::nobody},
     {ConditionKind::not_admitted, "not_admitted", Severity::error, ConditionScope::overlay,
      "the other members refuse this host: it was evicted, or has no valid invitation",
      "join with a new invitation, or run `grapevine admit` on a member",

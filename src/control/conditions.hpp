@@ -43,6 +43,7 @@ enum class ConditionKind : std::uint8_t {
     member_flapping,
     members_missing,
     name_shared,
+    never_joined,
     not_admitted,
     operators_missing,
     overlay_ambiguous,

@@ -157,6 +157,8 @@ struct InfoView {
     bool is_ready = false;
     std::vector<std::string> not_ready{};  ///< Why it is not ready, in sentences without names.
     std::vector<Condition> conditions;     ///< What is wrong now, errors first.
+    /// The condition `never_joined` holds, even if it is too young to be among `conditions`.
+    bool has_never_joined = false;
 };
 
 struct PublishReceipt {

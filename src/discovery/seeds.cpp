@@ -127,8 +127,9 @@ void Seeds::turn(Instant now) {
     const bool is_alone = company_ == Company::none;
     for (Seed& seed : seeds_) {
         if (seed.is_numeric || now < seed.next_lookup) continue;
-        // Resolve again soon while we are alone, and rarely otherwise.
-        seed.next_lookup = now + (is_alone && seed.endpoints.empty() ? pause_ : kResolveInterval);
+        // Resolve again soon while we are alone, and rarely otherwise. A name that lists all hosts,
+        // such as a headless Service, can have only our own address at first.
+        seed.next_lookup = now + (is_alone ? pause_ : kResolveInterval);
         outbox_.push(Resolve{seed.name});
     }
 

@@ -22,8 +22,8 @@ namespace grapevine::discovery {
 /// kRetryMax (+-25%). So an overlay whose members all start at once forms in a fraction of a
 /// second, and a member whose seeds are down does not flood the network. A member with company
 /// tries one seed that is not a member every kRejoinInterval. This ends a partition that lasted
-/// until each side had removed the other. Names are resolved when they are first needed and again
-/// every kResolveInterval, because their addresses change.
+/// until each side had removed the other. The addresses of names change, so a member resolves them
+/// again with these pauses while it is alone, and every kResolveInterval otherwise.
 ///
 /// Peers from before the last restart (the cache) count as seeds while the member is alone. A
 /// machine (protocol/machine.hpp); the driver resolves names and sends the messages.

@@ -233,6 +233,21 @@ std::vector<SeedReport> seed_reports(Instant now, const Overlay& overlay, const 
     return reports;
 }
 
+// The first member stays joined. Otherwise it would fail its probe whenever the name of its seeds
+// lists a second host whose daemon has not started yet.
+void OverlayWatch::add_never_joined(Instant now, const Overlay& overlay, const Endpoint& bound,
+                                    std::vector<control::Condition>& present) {
+    has_joined_ = has_joined_ || overlay.seeds().has_cache() ||
+                  overlay.node().membership().peer_count() > 0;
+    if (has_joined_ || overlay.seeds().names().empty()) return;
+    has_joined_ = !may_miss_seeds(now, overlay, bound);
+    if (has_joined_) return;
+    present.push_back({control::ConditionKind::never_joined,
+                       {overlay.settings().name},
+                       "this daemon has never met another member, so its programs hear nobody else",
+                       "compare its key with that of the others, which a rotation may have changed"});
+}
+
 std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                                                                   const Overlay& overlay,
                                                                   const Endpoint& bound) {
@@ -274,6 +289,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
         overlay.gates().own_refusal() != admission::Reason::evicted) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
     }
+    add_never_joined(now, overlay, bound, present);
     if (const auto& hello = overlay.refused_hello(); hello && now - hello->at < kRefusalLife) {
         present.push_back(join_refused(overlay.settings().name, *hello));
     }

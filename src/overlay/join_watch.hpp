@@ -36,6 +36,11 @@ public:
                                                         const Endpoint& bound);
 
 private:
+    /// Adds `never_joined` until this member has met another, or has found that it is the first.
+    void add_never_joined(Instant now, const Overlay& overlay, const Endpoint& bound,
+                          std::vector<control::Condition>& present);
+
+    bool has_joined_ = false;
     Instant had_company_at_;
     Instant had_equal_settings_at_;
     Instant next_look_{};

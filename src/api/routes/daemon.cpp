@@ -158,7 +158,10 @@ void handle_ready(Service& service, const CallPointer& call) {
     const control::InfoView info = service.control().info();
     const std::vector<std::string> strict = call->query_values("without");
     Readiness readiness;
-    bool is_refused = false;
+    const bool must_join =
+        info.has_never_joined &&
+        std::ranges::count(strict, rule_of(control::ConditionKind::never_joined).name) > 0;
+    bool is_refused = must_join;
     for (const control::Condition& condition : info.conditions) {
         is_refused |= std::ranges::find(strict, condition.name) != strict.end();
         if (std::ranges::find(readiness.conditions, condition.name) != readiness.conditions.end()) {
@@ -168,6 +171,7 @@ void handle_ready(Service& service, const CallPointer& call) {
     }
     if (info.is_ready && !is_refused) return call->reply(encode(readiness));
     std::vector<std::string> causes = info.not_ready;
+    if (must_join) causes.emplace_back("it has not met another member yet");
     if (!readiness.conditions.empty()) {
         causes.push_back(fmt::format("conditions: {}", fmt::join(readiness.conditions, ", ")));
     }

@@ -140,11 +140,28 @@ struct KeysRotate : OverlayCommand {
                                           : GV_TRY(decide(remote, "POST", kPath, wanted, file,
                                                           daemon::Decision::Kind::rotation));
         if (!outdated.empty()) GV_TRY_VOID(withdraw(outdated, file));
+        if (has_configured_key()) {
+            console.err << fmt::format(
+                "warning: this daemon has its key from its configuration, such as a file or a "
+                "Secret, and a new host that gets the old key from there cannot join; {}\n",
+                key->empty() ? "give new hosts an invitation, or rotate again with --key and put "
+                               "that key there"
+                             : "put the new key there");
+        }
         if (*is_waiting) answer = GV_TRY(wait_for_end());
         return print(answer, keys_page);
     }
 
 private:
+    /// False if the daemon does not answer: the rotation has begun, and that must not look failed.
+    bool has_configured_key() {
+        const auto overlay = remote.get("");
+        return overlay && std::ranges::any_of(items_at(*overlay, "settings"), [](const auto& each) {
+                   return text_at(each, "name") == "keys" &&
+                          text_at(each, "source") == "configuration";
+               });
+    }
+
     /// The ids of the open invitations. None if the command continues a rotation, because an
     /// invitation that was made during that rotation has its key.
     Attempt<Texts> invitations_without_new_key() {

@@ -189,6 +189,9 @@ control::InfoView Host::info() const {
                               &control::Condition::kind) > 0,
            "an overlay does not admit this host");
     view.is_ready = view.not_ready.empty();
+    view.has_never_joined = std::ranges::any_of(overlays_, [](const auto& named) {
+        return named.second.has_condition(control::ConditionKind::never_joined);
+    });
     return view;
 }
 
@@ -253,7 +256,13 @@ std::vector<control::Condition> Host::find_conditions() const {
         if (entry.new_identity && loop_.now() < entry.new_identity->second)
             found.push_back(entry.new_identity->first);
         if (entry.state == OverlayState::running) {
-            found.insert(found.end(), entry.conditions.begin(), entry.conditions.end());
+            // Every new host has never joined for a moment, which is no reason for a warning.
+            std::ranges::copy_if(entry.conditions, std::back_inserter(found),
+                                 [is_alone = entry.has_condition(control::ConditionKind::alone)](
+                                     const control::Condition& each) {
+                                     return is_alone ||
+                                            each.kind != control::ConditionKind::never_joined;
+                                 });
             if (entry.obstacle)
                 found.push_back({control::ConditionKind::address_missing,
                                  {name},

@@ -17,6 +17,11 @@ void HostedOverlay::define(OverlayLayers next) {
         origin = layers.uses_stored() ? OverlayOrigin::api : OverlayOrigin::file;
 }
 
+bool HostedOverlay::has_condition(control::ConditionKind kind) const {
+    return state == OverlayState::running &&
+           std::ranges::count(conditions, kind, &control::Condition::kind) > 0;
+}
+
 void HostedOverlay::post(std::move_only_function<void(OverlayPump&)> task) const {
     if (pump == nullptr) return;
     worker->post_yielding([target = pump, task = std::move(task)]() mutable { task(*target); });

@@ -61,6 +61,8 @@ struct HostedOverlay {
     std::shared_ptr<keeper::Keeper> services;
 
     void define(OverlayLayers next);
+    /// Whether the overlay runs, and its pump reports such a condition.
+    [[nodiscard]] bool has_condition(control::ConditionKind kind) const;
     /// Runs `task` on the thread of the pump; does nothing if there is no pump.
     void post(std::move_only_function<void(OverlayPump&)> task) const;
 };
