@@ -90,6 +90,8 @@ public:
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
     /// The topics of all readers, each pattern once, in order.
     [[nodiscard]] std::vector<std::string> wanted() const;
+    /// Whether a reader has a pattern that begins with this text.
+    [[nodiscard]] bool is_wanted_below(const std::string& prefix) const;
     /// Calls `changed` whenever `wanted` may have changed. There is one listener. It may read, but
     /// not append, or create or destroy handles.
     void on_want(std::function<void()> changed) { readers_->changed = std::move(changed); }

@@ -46,6 +46,7 @@ public:
     // -- See service::Registry and service::Follower --
     void start(MemberId self, bool has_seeds);
     void stop(Refusal reason);
+    void note_recent_use() { registry_.note_recent_use(); }
     void announce_restart(service::Ending ending = service::Ending::daemon);
     void announce_leave();
     /// Takes the entries of services out of `items`, which are news of the overlay. `is_whole`:

@@ -645,7 +645,12 @@ void Host::retry_failed() {
 
 void Host::announce_restart(service::Ending ending) {
     for (const auto& [name, entry] : overlays_) {
-        if (entry.services) entry.services->announce_restart(ending);
+        if (!entry.services) continue;
+        // The users of such a web server hear nobody else until this daemon returns. The topics
+        // tell, because the adapters of 0.7.0 say nothing else about themselves.
+        if (entry.log->is_wanted_below("socketio.") || entry.log->is_wanted_below("channels."))
+            entry.services->note_recent_use();
+        entry.services->announce_restart(ending);
     }
 }
 
