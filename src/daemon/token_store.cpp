@@ -200,10 +200,10 @@ Outcome<std::string> read_secret(const std::string& file, const char* key) {
         return content;
     }
     if (const auto secret = secret_in(*content)) return *secret;
-    return refuse(
-        Refusal::Code::invalid,
-        fmt::format("{} must hold one word of at least {} ASCII characters", file, kSecretLengthMin),
-        "write the output of 'grapevine keys generate' into it", key);
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("{} must hold one word of at least {} ASCII characters", file,
+                              kSecretLengthMin),
+                  "write the output of 'grapevine keys generate' into it", key);
 }
 
 }  // namespace
@@ -239,10 +239,10 @@ Outcome<std::string> read_client_token(const HttpConfig& http) {
                       "remove one of the two", kKey);
     }
     if (const auto secret = secret_in(http.client_token)) return *secret;
-    return refuse(Refusal::Code::invalid,
-                  fmt::format("must be one word of {} to {} ASCII characters", kSecretLengthMin,
-                              kTextMax),
-                  "use the output of 'openssl rand -hex 32'", kKey);
+    return refuse(
+        Refusal::Code::invalid,
+        fmt::format("must be one word of {} to {} ASCII characters", kSecretLengthMin, kTextMax),
+        "use the output of 'openssl rand -hex 32'", kKey);
 }
 
 Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,

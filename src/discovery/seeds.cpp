@@ -6,8 +6,11 @@
 
 namespace grapevine::discovery {
 Seeds::Seeds(std::vector<std::string> seeds, std::vector<Endpoint> cached, IsMember is_member,
-             std::uint64_t random_seed)
-    : cached_(std::move(cached)), is_member_(std::move(is_member)), random_(random_seed) {
+             std::uint64_t random_seed, IsMember is_self)
+    : cached_(std::move(cached)),
+      is_member_(std::move(is_member)),
+      is_self_(std::move(is_self)),
+      random_(random_seed) {
     for (std::string& seed : seeds) append(std::move(seed));
 }
 
@@ -127,9 +130,10 @@ void Seeds::turn(Instant now) {
     const bool is_alone = company_ == Company::none;
     for (Seed& seed : seeds_) {
         if (seed.is_numeric || now < seed.next_lookup) continue;
-        // Resolve again soon while we are alone, and rarely otherwise. A name that lists all hosts,
-        // such as a headless Service, can have only our own address at first.
-        seed.next_lookup = now + (is_alone ? pause_ : kResolveInterval);
+        // A name that lists all hosts, such as a headless Service, can have only our own address
+        // or those of ended pods at first. The name of one other host rarely changes.
+        const bool names_other_host = seed.endpoints.size() == 1 && !is_self_(seed.endpoints[0]);
+        seed.next_lookup = now + (is_alone && !names_other_host ? pause_ : kResolveInterval);
         outbox_.push(Resolve{seed.name});
     }
 

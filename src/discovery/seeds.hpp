@@ -23,7 +23,7 @@ namespace grapevine::discovery {
 /// second, and a member whose seeds are down does not flood the network. A member with company
 /// tries one seed that is not a member every kRejoinInterval. This ends a partition that lasted
 /// until each side had removed the other. The addresses of names change, so a member resolves them
-/// again with these pauses while it is alone, and every kResolveInterval otherwise.
+/// again every kResolveInterval. While it is alone, it resolves the name of a group at each turn.
 ///
 /// Peers from before the last restart (the cache) count as seeds while the member is alone. A
 /// machine (protocol/machine.hpp); the driver resolves names and sends the messages.
@@ -51,9 +51,10 @@ public:
     /// Whether a living member has this address, so that it need not be contacted.
     using IsMember = std::function<bool(const Endpoint&)>;
 
-    /// `seeds` are "host:port"; the caller has checked them.
-    Seeds(std::vector<std::string> seeds, std::vector<Endpoint> cached, IsMember is_member,
-          std::uint64_t random_seed);
+    /// `seeds` are "host:port"; the caller has checked them. `is_self` knows our own addresses.
+    Seeds(
+        std::vector<std::string> seeds, std::vector<Endpoint> cached, IsMember is_member,
+        std::uint64_t random_seed, IsMember is_self = [](const Endpoint&) { return false; });
 
     /// Adds new seeds (up to kSeedsMax in all, then new ones are ignored) and contacts them at
     /// once.
@@ -114,6 +115,7 @@ private:
     std::vector<Seed> seeds_;
     std::vector<Endpoint> cached_;
     IsMember is_member_;
+    IsMember is_self_;
     Company company_ = Company::none;
     Random random_;
     Instant next_turn_{};

@@ -134,6 +134,29 @@ TEST(Seeds, a_name_is_looked_up_again_and_its_new_address_tried) {
     EXPECT_EQ(drain(seeds).contacts, std::vector{kSecond});
 }
 
+/// The lookups in the first minute of a member at kFirst, whose seed has these addresses.
+int lookups_of(const std::vector<Endpoint>& addresses, Seeds::Company company) {
+    Seeds seeds({"pods:9471"}, {}, nobody, 1, [](const Endpoint& each) { return each == kFirst; });
+    seeds.company(at(0ms), company);
+    int lookups = 0;
+    for (Instant now = at(0ms); now < at(1min); now = std::max(now, seeds.deadline())) {
+        seeds.advance(now);
+        for (const std::string& name : drain(seeds).lookups) {
+            ++lookups;
+            seeds.resolved(now, name, addresses);
+        }
+    }
+    return lookups;
+}
+
+TEST(Seeds, a_member_that_is_alone_looks_the_name_of_a_group_up_again_soon) {
+    for (const auto& addresses : {std::vector{kFirst}, std::vector{kFirst, kSecond}}) {
+        EXPECT_GE(lookups_of(addresses, Seeds::Company::none), 5);
+        EXPECT_LE(lookups_of(addresses, Seeds::Company::none), 15);
+        EXPECT_EQ(lookups_of(addresses, Seeds::Company::some), 1);
+    }
+}
+
 TEST(Seeds, a_name_that_is_gone_keeps_its_last_address) {
     Seeds seeds({"seed.example.org:9471"}, {}, nobody, 1);
     seeds.advance(at(0ms));

@@ -237,15 +237,16 @@ std::vector<SeedReport> seed_reports(Instant now, const Overlay& overlay, const 
 // lists a second host whose daemon has not started yet.
 void OverlayWatch::add_never_joined(Instant now, const Overlay& overlay, const Endpoint& bound,
                                     std::vector<control::Condition>& present) {
-    has_joined_ = has_joined_ || overlay.seeds().has_cache() ||
-                  overlay.node().membership().peer_count() > 0;
+    has_joined_ =
+        has_joined_ || overlay.seeds().has_cache() || overlay.node().membership().peer_count() > 0;
     if (has_joined_ || overlay.seeds().names().empty()) return;
     has_joined_ = !may_miss_seeds(now, overlay, bound);
     if (has_joined_) return;
-    present.push_back({control::ConditionKind::never_joined,
-                       {overlay.settings().name},
-                       "this daemon has never met another member, so its programs hear nobody else",
-                       "compare its key with that of the others, which a rotation may have changed"});
+    present.push_back(
+        {control::ConditionKind::never_joined,
+         {overlay.settings().name},
+         "this daemon has never met another member, so its programs hear nobody else",
+         "compare its key with that of the others, which a rotation may have changed"});
 }
 
 std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,

@@ -70,7 +70,10 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
       seeds_(
           settings_.seeds, cached_addresses(start),
           [this](const Endpoint& endpoint) { return member_at(endpoint) != kNobody; },
-          mix64(start.seed + 1)),
+          mix64(start.seed + 1),
+          [this](const Endpoint& endpoint) {
+              return std::ranges::count(settings_.addresses, endpoint) > 0;
+          }),
       records_(std::move(records)),
       rotation_(restored_rotation(start)),
       rollout_(restored_rollout()),

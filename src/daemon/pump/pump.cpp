@@ -115,6 +115,7 @@ Outcome<void> Pump::begin(Starting starting) {
     if (auto* const listener = parts_->map.open_copies(bound())) parts_->links.listen(*listener);
     overlay_->advance(loop_.now());
     drain();
+    report_conditions();  // A probe must know of `never_joined` as soon as the overlay runs.
     tell_retention();
     if (sinks_.statistics) {
         statistics_feed_.emplace(
@@ -161,6 +162,10 @@ void Pump::on_timer() {
         auto decided = common_watch_.look(loop_.now(), std::as_const(*overlay_).node());
         if (decided) sinks_.decided(*std::move(decided));
     }
+    report_conditions();
+}
+
+void Pump::report_conditions() {
     auto conditions = watch_.look(loop_.now(), *overlay_, bound());
     if (conditions && sinks_.conditions)
         sinks_.conditions(*std::move(conditions),

@@ -132,6 +132,7 @@ private:
     void on_announcement(const Endpoint& from, ByteView bytes);
     void set_ports(std::vector<Endpoint>& addresses) const;
     void on_timer();
+    void report_conditions();
     /// `perform`, then `settle`.
     void drain();
     /// Performs the overlay's actions. Datagrams and news wait for `settle`, which is needed only

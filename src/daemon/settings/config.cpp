@@ -35,8 +35,9 @@ constexpr std::string_view kLanOverlay = "lan";
 
 /// Variables of the command line and the libraries, which the daemon may inherit.
 constexpr std::array<std::string_view, 9> kCommandLineVariables = {
-    "GRAPEVINE_URL", "GRAPEVINE_TOKEN",  "GRAPEVINE_TOKEN_FILE",   "GRAPEVINE_OVERLAY",
-    "GRAPEVINE_CA",  "GRAPEVINE_BINARY", "GRAPEVINE_SERVICE_HOST", "GRAPEVINE_LISTS", "GRAPEVINE_NAMESPACE"};
+    "GRAPEVINE_URL",          "GRAPEVINE_TOKEN", "GRAPEVINE_TOKEN_FILE",
+    "GRAPEVINE_OVERLAY",      "GRAPEVINE_CA",    "GRAPEVINE_BINARY",
+    "GRAPEVINE_SERVICE_HOST", "GRAPEVINE_LISTS", "GRAPEVINE_NAMESPACE"};
 
 std::string variable(const ConfigSources& sources, const std::string& name) {
     const auto found = sources.environment.find(name);

@@ -25,8 +25,7 @@ std::string reference_row(const Key& key) {
         meaning += fmt::format(" One of: `{}`.", fmt::join(key.choices, "` `"));
     }
     if (key.is_number()) meaning += fmt::format(" {}.", range_of(key));
-    const std::string elsewhere = key.where == Key::Where::only_in_file
-                                      ? "(only in the file)"
+    const std::string elsewhere = key.where == Key::Where::only_in_file ? "(only in the file)"
                                   : key.where == Key::Where::not_as_flag
                                       ? fmt::format("(no flag) `{}`", key.environment())
                                       : fmt::format("`{}` `{}`", key.flag(), key.environment());

@@ -40,7 +40,8 @@ std::string toml_quoted(std::string_view text) {
 /// As a line of the configuration file.
 std::string describe_value(const Key& key, const std::optional<KeyValue>& value) {
     constexpr std::array<std::string_view, 5> kSecrets = {"overlay.ticket", "overlay.client_key",
-        "overlay.symmetric_key", "overlay.secret", "http.client_token"};
+                                                          "overlay.symmetric_key", "overlay.secret",
+                                                          "http.client_token"};
     if (!value || (key.name == "http.client_token" && value == KeyValue(""))) return "";
     if (std::ranges::find(kSecrets, key.name) != kSecrets.end()) {
         return fmt::format("# {}: not shown\n", key.last_name());

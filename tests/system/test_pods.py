@@ -1,0 +1,132 @@
+"""What a daemon in a container needs: a token given in advance, a probe that knows whether it has
+joined, and a status that misses the daemon of a web server."""
+
+import contextlib
+import json
+
+import pytest
+
+from harness.agents import KEY, Agent, Follower
+from harness.daemons import NO_DEATHS, OK, run
+from harness.waiting import Failed, eventually
+
+SECRET = "a-secret-of-exactly-32-letters-!"
+PROBE = "/v1/ready?without=never_joined"
+
+
+def member(name, *more, key=KEY):
+    return Agent("--name", name, "--overlay", "demo", "--key", key, "--bind", "127.0.0.1:0",
+                 *NO_DEATHS, *more)
+
+
+def seed_of(agent):
+    return "--seed", "%s:%d" % agent.bound()
+
+
+def with_secret(secret, *more):
+    agent = member("one", *more)
+    agent.variables = {"GRAPEVINE_HTTP_CLIENT_TOKEN": secret, "GRAPEVINE_NAMESPACE": "staging"}
+    return agent
+
+
+@pytest.mark.smoke
+def test_the_client_token_reads_and_publishes_and_is_no_administrator():
+    with with_secret(SECRET + "\n") as agent:
+        def code(*words, token=SECRET):
+            return run(*words, "--url", agent.url, GRAPEVINE_TOKEN=token)[0]
+        assert code("publish", "chat", "hello") == OK
+        assert code("state", "put", "color", "red") == OK
+        assert code("state", "get", "color") == OK
+        assert code("members", token=SECRET[:-1] + "?") != OK
+        assert agent.ask("POST", "/v1/tokens", {"name": "more"}, token=SECRET).status == 403
+        assert code("invite") != OK
+        assert "GRAPEVINE_NAMESPACE" not in agent.log()
+        for file in agent.folder.rglob("*"):
+            assert not file.is_file() or SECRET.encode() not in file.read_bytes(), file
+
+
+def test_a_new_secret_ends_the_old_one_and_its_logins(tmp_path):
+    file = tmp_path / "secret"
+    file.write_bytes(b"\xef\xbb\xbf" + SECRET.encode() + b"\r\n")
+    with member("one", "--http-client-token-file", file) as agent:
+        code = agent.ask("POST", "/v1/logins", token=SECRET).json["code"]
+        login = agent.ask("POST", "/v1/logins/redeem", {"code": code}).json["token"]
+        assert agent.ask_overlay("GET", token=login).status == 200
+        file.write_text("x" * 4096)
+        agent.restart()
+        assert agent.ask_overlay("GET", token="x" * 4096).status == 200
+        assert agent.ask_overlay("GET", token=SECRET).status == 401
+        assert agent.ask_overlay("GET", token=login).status == 401
+
+
+@pytest.mark.parametrize("secret", [SECRET[:-1], SECRET + " two", "x" * 4097],
+                         ids=["short", "two words", "long"])
+def test_a_bad_secret_is_refused_and_not_printed(secret):
+    agent = with_secret(secret)
+    with contextlib.ExitStack() as stack, pytest.raises(Failed, match="http.client_token") as error:
+        stack.push(agent)
+        agent.start()
+    assert secret not in str(error.value)
+
+
+def test_the_secret_has_no_flag_and_a_check_hides_it(tmp_path):
+    config = tmp_path / "grapevine.toml"
+    config.write_text(f'state = "state"\n[http]\nclient_token = "{SECRET}"\n')
+    config.chmod(0o644)
+    code, out, err = run("agent", "--check", "--config", config)
+    assert code == OK and "# client_token: not shown" in out and "chmod 600" in out + err
+    assert SECRET not in out + err
+    assert run("agent", "--check", "--config", config, "--http-client-token", SECRET)[0] != OK
+    code, out, err = run("agent", "--check", "--config", config, "--http-client-token-file", config)
+    assert code != OK and "remove one of the two" in out + err
+
+
+def test_a_child_program_does_not_get_the_secret(tmp_path):
+    agent, seen = with_secret(SECRET), tmp_path / "seen"
+    command = json.dumps(["sh", "-c", f"env > {seen}.new; mv {seen}.new {seen}"])
+    (agent.folder / "grapevine.toml").write_text(f"[overlay.demo]\nseeds_command = {command}\n")
+    with agent:
+        eventually(seen.exists)
+    assert "PATH=" in seen.read_text() and SECRET not in seen.read_text()
+
+
+def test_a_host_with_the_key_from_before_a_rotation_fails_the_probe():
+    with member("one") as one, member("two", *seed_of(one)) as two:
+        eventually(lambda: two.ask("GET", PROBE).status == 200)
+        assert one.ask("GET", PROBE).status == 200
+        assert "never_joined" not in one.log() + two.log()
+        code, _, err = one.run("keys", "rotate", "--wait")
+        assert code == OK and "a new host that gets the old key from there cannot join" in err
+        with member("late", *seed_of(one)) as late:
+            assert late.ask("GET", PROBE).status == 503
+            assert late.ask("GET", "/v1/ready").status == 200
+            eventually(lambda: {"alone", "never_joined"} <= late.conditions())
+            late.ok("join", one.ok("invite").strip())
+            eventually(lambda: late.ask("GET", PROBE).status == 200)
+
+
+def test_a_host_that_has_joined_before_passes_the_probe_when_it_is_alone():
+    with member("one") as one, member("two", *seed_of(one)) as two:
+        eventually(lambda: two.sees("one"))
+        two.stop()
+        one.stop()
+        two.start()
+        assert two.ask("GET", PROBE).status == 200
+
+
+def test_the_rotation_of_a_key_that_the_daemon_has_made_gives_no_warning():
+    with Agent("--overlay", "demo", "--bind", "127.0.0.1:0") as agent:
+        code, _, err = agent.run("keys", "rotate", "--wait")
+        assert (code, err) == (OK, "")
+
+
+def test_a_host_is_expected_back_only_if_an_adapter_was_subscribed_at_its_stop():
+    topics = {"other": "socketio-like.>", "node": "socketio.chat.>", "django": "channels.shop.>"}
+    with member("one") as one, contextlib.ExitStack() as stack:
+        for name, topic in topics.items():
+            agent = stack.enter_context(member(name, *seed_of(one)))
+            eventually(lambda: one.sees(name) and agent.sees("one"))
+            stack.callback(Follower(agent, f"topic={topic}").close)
+            agent.stop()
+        eventually(lambda: all(name in one.run("status")[1] for name in ("node", "django")))
+        assert "other" not in one.run("status")[1].split()
