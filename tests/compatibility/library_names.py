@@ -204,6 +204,8 @@ def _typescript_uses(name: str, declarations: dict[str, str]) -> Iterator[str]:
             for field in fields[1:]:
                 yield f" includes {fields[0]} with {field.partition(':')[0]}"
         return
+    if re.match(r"export (?:async )?function", text):
+        return  # Its body has local variables, which look like members.
     head, _, body = text.partition("{\n")
     if base := re.search(r"extends (?:\w+<)*(\w+)", head):
         yield from (use for use in _typescript_uses(base[1], declarations)

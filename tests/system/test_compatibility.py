@@ -375,6 +375,7 @@ class Comparison(unittest.TestCase):
                 ("python/grapevine/_client.py", "def members(self", "def members(self, more=0"),
                 ("typescript/src/testing.ts", "kill(index", "kill(how: string, index"),
                 ("typescript/src/client.ts", "async members(", "async members(more?: number"),
+                ("typescript/src/socket_io.ts", "const unknown", "const renamed"),
                 ("go/grapevinetest/group.go", ") Kill(", ") kill("),
                 ("go/values.go", "type Gap struct {", "type Gap struct {\n\tMore int"),
                 ("java/src/main/java/grapevine/Health.java", "WARNING,", "MORE,"),
