@@ -12,11 +12,13 @@ from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_c
 from harness.daemons import free_port
 from harness.overlays import stopped
 from harness.processes import Processes
-from harness.waiting import SLOWNESS, becomes, eventually
+from harness.waiting import PATIENCE, SLOWNESS, becomes, eventually
 from installed import AGES, Program, install
+from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMESPACES
 
 SOCKETS = "io.fetchSockets().then((all) => all.length)"
 SERVER_COUNT = "io.of('/').adapter.serverCount()"
+CONNECTED = "io.adapter().connected"
 MEBIBYTE = 1 << 20
 only_current = pytest.mark.parametrize("folder", ["current"], indirect=True)
 
@@ -33,8 +35,9 @@ def clients(overlay, folder):
 
 @pytest.fixture
 def start(overlay, folder):
-    def start_server(host, script="server.js", **options):
+    def start_server(host, script="server.js", namespace=None, **options):
         more = {"OPTIONS": json.dumps({"name": "shop"} | options)} if options else {}
+        more |= {} if namespace is None else {"GRAPEVINE_NAMESPACE": namespace}
         return overlay.enter_context(
             Program(folder, "node", script, PORT=0, GRAPEVINE_STATE=host.state, **more))
     return start_server
@@ -133,6 +136,75 @@ def test_applications_do_not_hear_each_other_and_a_token_limits_one(hosts, start
     becomes(lambda: clients("others()"), [["for the shop"], ["for the other"]])
     assert "use 1 to 80" in other("createAdapter({ name: 'a.b' })")["error"]
     assert "no option 'nmae'" in other("createAdapter({ nmae: 'a' })")["error"]
+
+
+@only_current
+def test_a_namespace_hears_only_itself_and_fits_the_token_of_its_name(overlay, hosts, folder, start,
+                                                                      clients):
+    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
+                        "--topic", "socketio.shop.>").strip()
+    groups = {  # "all" is also the last segment of a topic.
+        "": [start(hosts[0], "0.7.0/server.js"), start(hosts[1], namespace="")],
+        "all": [start(hosts[0], namespace="all"), start(hosts[1], namespace="all", token=token)],
+        "staging": [start(hosts[0], namespace="staging")]}
+    for servers in groups.values():
+        wait_for_each_other(servers)
+        clients(f"connect('socket.io', {servers[0]('port')})")
+    for namespace, servers in groups.items():
+        job = overlay.enter_context(Program(folder, "node", "--input-type=module", "--eval", f"""
+            import {{ Emitter }} from "grapevine-client/socket.io-emitter";
+            const emitter = new Emitter({{ name: "shop" }});
+            emitter.emit("chat", "job {namespace}");
+            await emitter.close();""", GRAPEVINE_STATE=hosts[1].state,
+            GRAPEVINE_NAMESPACE=namespace))
+        assert job.process.wait(PATIENCE) == 0, job.log()
+        servers[-1](f"void io.emit('chat', 'server {namespace}')")
+    for servers in groups.values():  # The response follows the messages of its host.
+        assert servers[0](SOCKETS) == 1
+        assert servers[0](SERVER_COUNT) == len(servers)
+    becomes(lambda: [sorted(lines) for lines in clients("others()")],
+            [[f"job {namespace}", f"server {namespace}"] for namespace in groups])
+    assert [server.log() for servers in groups.values() for server in servers] == [""] * 5
+
+
+@only_current
+@pytest.mark.parametrize(("name", "namespace", "qualified"), QUALIFIED_NAMES)
+def test_the_topics_have_room_for_any_namespace(hosts, start, name, namespace, qualified):
+    token = hosts[0].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
+                        "--topic", f"socketio.{qualified}.*").strip()
+    one, two = servers = [start(hosts[0], namespace=namespace, name=name, token=token)
+                          for _ in range(2)]
+    wait_for_each_other(servers)
+    assert one("io.serverSideEmitWithAck('who')") == [two("port")]
+    assert one.log() + two.log() == ""
+
+
+@only_current
+@pytest.mark.parametrize("namespace", WRONG_NAMESPACES)
+def test_a_wrong_namespace_is_refused(folder, namespace):
+    run_node(folder, "--eval", f"""
+        const {{ throws }} = require("node:assert");
+        const {{ createAdapter }} = require("grapevine-client/socket.io");
+        const {{ Emitter }} = require("grapevine-client/socket.io-emitter");
+        process.env.GRAPEVINE_NAMESPACE = {json.dumps(namespace)};
+        throws(() => createAdapter({{ name: "shop" }}), /{NAMESPACE_ERROR}/);
+        throws(() => new Emitter({{ name: "shop" }}), /{NAMESPACE_ERROR}/);""")
+
+
+def test_an_adapter_says_whether_it_is_connected(hosts, start):
+    token = hosts[0].ok("token", "create", "sender", "--scope", "publish").strip()
+    refused = start(hosts[0], token=token)
+    eventually(lambda: "scope" in refused.log(), refused.log)
+    assert refused(CONNECTED) is False
+    hosts[0].stop()
+    server = start(hosts[0])
+    assert server(CONNECTED) is False
+    for change, wanted in ((hosts[0].start, True), (hosts[0].stop, False), (hosts[0].start, True)):
+        change()
+        becomes(lambda: server(CONNECTED), wanted, server.log)
+    assert server("createAdapter({ name: 'unused' }).connected") is False
+    server("io.close()")
+    becomes(lambda: server(CONNECTED), False)
 
 
 def test_what_is_too_large_or_wrong_costs_only_itself(hosts, start, clients):

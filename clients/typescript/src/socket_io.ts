@@ -15,7 +15,7 @@ import { Unavailable } from "./errors.js";
 import { encodeMessage } from "./json_with_bytes.js";
 import { RemoteAcks } from "./socket_io_acks.js";
 import { ClusterLink, type Receiver } from "./socket_io_link.js";
-import { ALL, checkName, CLIENT_OPTIONS, Outbox } from "./socket_io_outbox.js";
+import { ALL, CLIENT_OPTIONS, Outbox, qualifyName } from "./socket_io_outbox.js";
 import type { Item, Options } from "./values.js";
 
 const NEVER_MS = 2 ** 31 - 1;
@@ -24,7 +24,10 @@ const OPTIONS = ["name", "onMissed", ...CLIENT_OPTIONS];
 const DONE = Promise.resolve();
 
 export interface AdapterOptions extends Options {
-  /** Servers with the same name hear each other. Default: the name in your package.json. */
+  /**
+   * Servers with the same name and the same GRAPEVINE_NAMESPACE hear each other.
+   * Default: the name in your package.json.
+   */
   name?: string;
   /** Is called when messages of other servers are lost, or may be. */
   onMissed?: (notice: Extract<Item, { type: "gap" | "missed" }>) => void;
@@ -38,19 +41,32 @@ export interface SocketIoAdapter extends Adapter {
 
 type Namespace = { name: string; server: object };
 
+/** The argument of `io.adapter`. */
+export interface AdapterFactory {
+  (namespace: Namespace): Adapter;
+  /** For a readiness probe: a server uses this adapter, and its subscription is open. */
+  readonly connected: boolean;
+}
+
 /** For `io.adapter(createAdapter())`. `io.close()` closes its connections to the daemon. */
-export function createAdapter(options: AdapterOptions = {}): (namespace: Namespace) => Adapter {
+export function createAdapter(options: AdapterOptions = {}): AdapterFactory {
   const unknown = Object.keys(options).find((key) => !OPTIONS.includes(key));
   if (unknown) throw new TypeError(`there is no option '${unknown}'; use ${OPTIONS.join(", ")}`);
-  const name = checkName(options.name ?? guessName());
-  const links = new WeakMap<object, ClusterLink>();
+  const name = qualifyName(options.name ?? guessName());
+  const links = new Map<object, ClusterLink>(); // By server.
+  const openLinks = () => {
+    for (const [server, link] of links) if (link.isClosed) links.delete(server);
+    return links;
+  };
   // Socket.IO calls it with `new`, which an arrow function does not allow.
-  return function (namespace) {
-    let link = links.get(namespace.server);
-    if (!link || link.isClosed) link = new ClusterLink(new Outbox(name, options), options.onMissed);
+  const factory = function (namespace: Namespace): Adapter {
+    let link = openLinks().get(namespace.server);
+    link ??= new ClusterLink(new Outbox(name, options), options.onMissed);
     links.set(namespace.server, link);
     return new GrapevineAdapter(namespace, link);
   };
+  const get = () => openLinks().size > 0 && [...links.values()].every((it) => it.isConnected);
+  return Object.defineProperty(factory, "connected", { get }) as AdapterFactory;
 }
 
 /** All applications of an overlay share its topics, so the default names must differ. */

@@ -5,11 +5,11 @@ import { Closed } from "./errors.js";
 import { encodeMessage } from "./json_with_bytes.js";
 import {
   ALL,
-  checkName,
   checkSize,
   CLIENT_OPTIONS,
   NO_SERVER,
   Outbox,
+  qualifyName,
 } from "./socket_io_outbox.js";
 import type { Options } from "./values.js";
 
@@ -137,7 +137,7 @@ function openOutbox(options?: EmitterOptions): Outbox {
     throw new TypeError("an emitter needs the option name; use the name of the servers' adapter");
   const unknown = Object.keys(options).find((key) => !OPTIONS.includes(key));
   if (unknown) throw new TypeError(`there is no option '${unknown}'; use ${OPTIONS.join(", ")}`);
-  return new Outbox(checkName(options.name), options);
+  return new Outbox(qualifyName(options.name), options);
 }
 
 function send(outbox: Outbox, message: ClusterMessage): void {

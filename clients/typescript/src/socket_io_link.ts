@@ -74,6 +74,10 @@ export class ClusterLink {
     return this.outbox.isClosed;
   }
 
+  get isConnected(): boolean {
+    return !!this.#subscription?.isConnected;
+  }
+
   add(nsp: string, adapter: Receiver): void {
     this.#adapters.set(nsp, adapter);
     for (const [uid, { namespaces }] of this.#peers)
@@ -116,7 +120,7 @@ export class ClusterLink {
   }
 
   #sendHeartbeat(beat: number): void {
-    if (!this.#subscription?.isConnected) return;
+    if (!this.isConnected) return;
     const namespaces = [...this.#adapters.keys()];
     this.send(ALL, { uid: this.uid, beat, namespaces, connection: this.#will?.connection });
   }
