@@ -3,7 +3,7 @@
 import pytest
 
 NAMESPACE_ERROR = "of GRAPEVINE_NAMESPACE is wrong; use 1 to 63 letters"
-WRONG_NAMESPACES = ["a.b", "a/b", "staging\n", "\u00e4", pytest.param("s" * 64, id="long")]
+WRONG_NAMESPACES = ["a.b", "a/b", "staging\n", "\u00e4", "s" * 64]
 _LONGEST = "s" * 63
 _HASH = "60ed9b7a6df820cf"
 # A name, a namespace, and their part of a topic. Later versions must keep these topics.

@@ -15,10 +15,13 @@ from harness.daemons import CHECKOUT
 from harness.overlays import stopped
 from harness.waiting import PATIENCE, becomes, eventually
 from installed import AGES, Program, install
+from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMESPACES
 
 PYTHON = "venv/bin/python"
 RELEASE_0_7_0 = "4fff0c88"
 MISSED = "grapevine.missed"
+CONNECTED = "call('connected')"
+only_current = pytest.mark.parametrize("folder", ["current"], indirect=True)
 
 
 @pytest.fixture(params=AGES)
@@ -119,6 +122,67 @@ def test_a_single_channel_gets_its_messages_from_any_host(hosts, script):
     assert "has ended" in one(f"call('receive', '{ended}')")["error"]
     assert one("list(layer._groups)") == []
     assert one.log() + two.log() == ""
+
+
+@only_current
+def test_a_namespace_hears_only_itself_and_fits_the_token_of_its_name(hosts, script, old_script):
+    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
+                        "--topic", "channels.shop.>").strip()
+    # "all" is also the last segment of a topic.
+    senders = {namespace: script(hosts[1], GRAPEVINE_NAMESPACE=namespace, GRAPEVINE_TOKEN=token)
+               for namespace in ("", "all", "staging")}
+    receivers = [old_script(hosts[0]), script(hosts[0], GRAPEVINE_NAMESPACE="all"),
+                 script(hosts[0], GRAPEVINE_NAMESPACE="staging")]
+    channels = [each("listen('chat')") for each in receivers]
+    for namespace, sender in senders.items():
+        sender(f"call('group_send', 'chat', {{'type': 'group {namespace}'}})")
+        for channel in channels:
+            sender(f"call('send', '{channel}', {{'type': 'direct {namespace}'}})")
+    for (namespace, sender), receiver, channel in zip(senders.items(), receivers, channels):
+        sender("say('last')")
+        assert receiver(f"read_until('{channel}', 'chat.line')") == [
+            f"group {namespace}", f"direct {namespace}"]
+    assert [each.log() for each in (*senders.values(), *receivers)] == [""] * 6
+
+
+@only_current
+@pytest.mark.parametrize(("name", "namespace", "qualified"), QUALIFIED_NAMES)
+def test_the_topics_have_room_for_any_namespace(hosts, script, name, namespace, qualified):
+    token = hosts[0].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
+                        "--topic", f"channels.{qualified}.*").strip()
+    one, two = (script(hosts[0], GRAPEVINE_NAMESPACE=namespace, GRAPEVINE_TOKEN=token)
+                for _ in range(2))
+    for each in (one, two):
+        each(f"configure(name='{name}')")
+    channel = one("listen()")
+    two(f"call('send', '{channel}', {{'type': 'direct'}})")
+    assert one(f"call('receive', '{channel}')") == {"type": "direct"}
+
+
+@only_current
+def test_a_wrong_namespace_is_refused(hosts, script):
+    one = script(hosts[0])
+    for namespace in WRONG_NAMESPACES:
+        one(f"os.environ.update(GRAPEVINE_NAMESPACE={namespace!r})")
+        assert NAMESPACE_ERROR in one("configure()")["error"]
+
+
+def test_a_layer_without_consumers_says_whether_it_is_connected(hosts, script):
+    token = hosts[0].ok("token", "create", "sender", "--scope", "publish").strip()
+    refused = script(hosts[0], GRAPEVINE_TOKEN=token)
+    assert refused(CONNECTED) is False
+    eventually(lambda: "gets no messages" in refused.log(), refused.log)
+    assert refused(CONNECTED) is False
+    web = script(hosts[0])
+    web("configure(timeout=600)")
+    with stopped(hosts[0]):
+        assert web(CONNECTED) is False
+    becomes(lambda: web(CONNECTED), True, web.log)
+    with ended(hosts[0]):
+        becomes(lambda: web(CONNECTED), False)
+        web("say('still waits for its daemon')")
+        assert "they are lost if this process ends" in web.log()
+    becomes(lambda: web(CONNECTED), True, web.log)
 
 
 def test_what_cannot_work_is_refused_and_costs_only_itself(hosts, script):

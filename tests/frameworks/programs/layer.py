@@ -64,9 +64,9 @@ def read_until(channel: str, last_type: str) -> list[Any]:
     return found
 
 
-def configure(**options: Any) -> None:
+def configure(name: str = "shop", **options: Any) -> None:
     global layer
-    layer = type(layer)(name="shop", **options)
+    layer = type(layer)(name=name, **options)
 
 
 serve({**globals(), "run": asyncio.run})

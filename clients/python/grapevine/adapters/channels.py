@@ -16,6 +16,7 @@ import atexit
 import collections
 import concurrent.futures
 import contextlib
+import hashlib
 import re
 import secrets
 import threading
@@ -35,9 +36,11 @@ from .._errors import Closed, Refused, log
 from .._fork import check_for_fork, start_thread, watch_forks
 from .._publisher import event_body
 from .._session import GRACE_SECONDS
+from .._subscription import Subscription
 from .._values import Event, Missed
 from .._waiting import Deadline
 from ._lossy_publisher import RESTART_SECONDS, LossyPublisher
+from ._namespace import read_namespace
 
 __all__ = ["MISSED", "ChannelLayer"]
 
@@ -47,6 +50,8 @@ MISSED = "grapevine.missed"
 _NOTICE = msgpack.packb({"type": MISSED})
 _RETRY_SECONDS = 5
 _DISCARD = "discard"
+# A topic has 128 bytes, of which "channels." needs 9, and a dot with a process 17.
+_QUALIFIED_NAME_MAX = 102
 # Packages of settings that unrelated projects often have.
 _COMMON_NAMES = "app backend conf config core default main project server settings src".split()
 _CLIENT_OPTIONS = ("overlay", "url", "token", "token_file", "state", "ca", "timeout")
@@ -63,9 +68,10 @@ class _Channel:
 
 
 class ChannelLayer:
-    """Processes with the same `name` hear each other. The default is the package of the settings.
+    """Processes with the same `name` and the same GRAPEVINE_NAMESPACE hear each other.
 
-    `capacity` limits the unread messages of one channel. The other options are those of `Client`.
+    The default name is the package of the settings. `capacity` limits the unread messages of one
+    channel. The other options are those of `Client`.
     """
 
     extensions = ["groups", "flush"]
@@ -82,7 +88,8 @@ class ChannelLayer:
         if unknown := ", ".join(sorted(options.keys() - _CLIENT_OPTIONS)):
             known = ", ".join(("name", "capacity", *_CLIENT_OPTIONS))
             raise TypeError(f"remove {unknown} from CONFIG; Grapevine's layer knows only {known}")
-        self._prefix, self._capacity, self._options = f"channels.{name}", capacity, options
+        self._prefix = f"channels.{_qualify(name)}"
+        self._capacity, self._options = capacity, options
         self._init_process()
         watch_forks(self)
         _layers.append(self)
@@ -99,6 +106,8 @@ class ChannelLayer:
         self._groups: dict[str, set[_Channel]] = {}
         self._client = Client(**self._options)
         self._reader: threading.Thread | None = None
+        self._subscription: Subscription | None = None
+        self._has_made_channel = False
         self._subscribed = concurrent.futures.Future[None]()
         self._subscribed.set_running_or_notify_cancel()  # A cancelled waiter must not cancel it.
         self._is_daemon_late = False
@@ -117,13 +126,20 @@ class ChannelLayer:
         name = f"{prefix.rstrip('.')}.{self._process}!{secrets.token_hex(8)}"
         with self._lock:
             channel = self._channels[name] = _Channel(name)
-            if not self._reader:
-                self._reader = start_thread("grapevine channels", self._read)
+            self._has_made_channel = True
         if task := asyncio.current_task():
             task.add_done_callback(lambda _: self._remove_if_read(channel))
-        if not self._subscribed.done():
-            await asyncio.wait([asyncio.wrap_future(self._subscribed)], timeout=GRACE_SECONDS)
+        await self._start_reader()
         return name
+
+    async def connected(self) -> bool:
+        """Whether the subscription at the daemon is open, for a readiness probe.
+
+        The first call opens the subscription. No call waits for more than two seconds.
+        """
+        self._notice_fork()
+        await self._start_reader()
+        return self._subscription is not None and self._subscription.is_connected
 
     async def receive(self, channel: str) -> Any:
         own = self._own(channel)
@@ -174,6 +190,13 @@ class ChannelLayer:
         if not self._process:
             self._init_process()
 
+    async def _start_reader(self) -> None:
+        with self._lock:
+            if not self._reader:
+                self._reader = start_thread("grapevine channels", self._read)
+        if not self._subscribed.done():
+            await asyncio.wait([asyncio.wrap_future(self._subscribed)], timeout=GRACE_SECONDS)
+
     def _own(self, name: str) -> _Channel:
         self._notice_fork()
         _process_of(name)
@@ -211,7 +234,7 @@ class ChannelLayer:
             raise MessageTooLarge(f"it has {len(payload)} bytes; send at most {PAYLOAD_BYTES_MAX}")
         self._deliver(to, name, packed)
         topic = f"{self._prefix}.{to}"
-        if not self._reader:
+        if not self._has_made_channel:
             await asyncio.to_thread(self._publish_and_wait, topic, payload)
         elif to == self._process or self._publisher.try_publish(topic, payload):
             await asyncio.sleep(0)  # A loop of sends must let the consumers read.
@@ -237,7 +260,7 @@ class ChannelLayer:
         while True:
             try:
                 try:
-                    subscription = self._client.subscribe(topics)
+                    subscription = self._subscription = self._client.subscribe(topics)
                 finally:
                     if not self._subscribed.done():
                         self._subscribed.set_result(None)
@@ -315,6 +338,15 @@ def _close_at_exit() -> None:
                 layer._publisher.trouble(),
             )
         layer._client.close(timeout=deadline.left())
+
+
+def _qualify(name: str) -> str:
+    """The part of the topics that names the application: NAME or NAME.NAMESPACE."""
+    if not (namespace := read_namespace()):
+        return name
+    if len(qualified := f"{name}.{namespace}") <= _QUALIFIED_NAME_MAX:
+        return qualified
+    return f"{name}.{hashlib.sha256(namespace.encode()).hexdigest()[:16]}"
 
 
 def _wake(waiters: list[asyncio.Future[None]]) -> None:
