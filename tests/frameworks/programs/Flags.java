@@ -55,6 +55,7 @@ public class Flags {
             switch (words[0]) {
               case "events" -> events;
               case "follow" -> follow(client);
+              case "why" -> api.getClient().getBooleanDetails(words[1], false).getErrorMessage();
               default -> evaluate(words[0], words[1]);
             };
         System.out.println(new Json(answer));

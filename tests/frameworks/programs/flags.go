@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log"
 	"os"
 	"strings"
@@ -16,7 +17,7 @@ import (
 )
 
 // The tests compare the error codes of the results, so the errors are not needed.
-func evaluate(kind, flag string) []any {
+func evaluate(kind, flag string) any {
 	flags, ctx, none := of.NewClient("test"), context.Background(), of.EvaluationContext{}
 	answer := func(value any, details of.EvaluationDetails) []any {
 		if details.ErrorCode == "" {
@@ -25,6 +26,9 @@ func evaluate(kind, flag string) []any {
 		return []any{value, details.Reason, details.ErrorCode}
 	}
 	switch kind {
+	case "why":
+		_, err := flags.BooleanValueDetails(ctx, flag, false, none)
+		return fmt.Sprint(err)
 	case "boolean":
 		found, _ := flags.BooleanValueDetails(ctx, flag, false, none)
 		return answer(found.Value, found.EvaluationDetails)

@@ -32,6 +32,8 @@ await serve(async (command) => {
   if (command === "events") return events;
   if (command === "follow") return follow();
   const [kind, flag] = command.split(" ");
+  if (kind === "why")
+    return (await OpenFeature.getClient().getBooleanDetails(flag, false)).errorMessage;
   const [name, fallback] = KINDS[kind];
   const found = await OpenFeature.getClient()[`get${name}Details`](flag, fallback);
   return [found.value, found.reason, found.errorCode];

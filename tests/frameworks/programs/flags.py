@@ -1,5 +1,6 @@
-"""Answers "TYPE FLAG" with [value, reason, error code], "events" with those so far, and "follow"
-with the status with which the library refuses to follow the flags with a saved copy, or 0."""
+"""Answers "TYPE FLAG" with [value, reason, error code], "why FLAG" with the error message, "events"
+with those so far, and "follow" with the status with which the library refuses to follow the flags
+with a saved copy, or 0."""
 
 import json
 import os
@@ -42,6 +43,10 @@ for line in sys.stdin:
     kind, _, flag = json.loads(line).partition(" ")
     if not flag:
         print(json.dumps(events if kind == "events" else follow()), flush=True)
+        continue
+    if kind == "why":
+        message = api.get_client().get_boolean_details(flag, False).error_message
+        print(json.dumps(message), flush=True)
         continue
     found = getattr(api.get_client(), f"get_{kind}_details")(flag, DEFAULTS[kind])
     print(json.dumps([found.value, found.reason, found.error_code and found.error_code.value]),
