@@ -60,6 +60,7 @@ void Seeds::resolved(Instant now, const std::string& name, const std::vector<End
         if (seed.name != name) continue;
         if (seed.endpoints.empty())
             seed.finding = endpoints.empty() ? Reaction::unknown_name : Reaction::silent;
+        seed.is_unresolved = endpoints.empty();
         if (endpoints.empty()) continue;
         seed.endpoints = endpoints;
         // The last attempt did not have these addresses.
@@ -111,8 +112,8 @@ std::vector<Seeds::Report> Seeds::reports(Instant now) const {
     for (const Seed& seed : seeds_) {
         const bool is_current =
             seed.has_answered() || seed.endpoints.empty() || now - seed.found_at <= kObstacleLife;
-        reports.push_back(
-            {seed.name, seed.endpoints, is_current ? seed.finding : Reaction::silent});
+        reports.push_back({seed.name, seed.endpoints, is_current ? seed.finding : Reaction::silent,
+                           seed.is_unresolved});
         // A seed that is a member already is not contacted.
         if (company_ == Company::some && !seed.has_answered() &&
             std::ranges::any_of(seed.endpoints, is_member_)) {
@@ -131,8 +132,9 @@ void Seeds::turn(Instant now) {
     for (Seed& seed : seeds_) {
         if (seed.is_numeric || now < seed.next_lookup) continue;
         // A name that lists all hosts, such as a headless Service, can have only our own address
-        // or those of ended pods at first. The name of one other host rarely changes.
-        const bool names_other_host = seed.endpoints.size() == 1 && !is_self_(seed.endpoints[0]);
+        // or those of ended pods at first. The name of one host that may be up rarely changes.
+        const bool names_other_host = seed.endpoints.size() == 1 && !is_self_(seed.endpoints[0]) &&
+                                      !std::holds_alternative<Obstacle>(seed.finding);
         seed.next_lookup = now + (is_alone && !names_other_host ? pause_ : kResolveInterval);
         outbox_.push(Resolve{seed.name});
     }

@@ -82,6 +82,7 @@ public:
         std::string name;
         std::vector<Endpoint> endpoints;
         Finding finding;
+        bool is_unresolved = false;  ///< The last lookup has failed, so `endpoints` are older.
     };
     /// An answer counts until the seed is added again or this member is alone again.
     [[nodiscard]] std::vector<Report> reports(Instant now) const;
@@ -99,6 +100,7 @@ private:
         std::string name;
         bool is_numeric = false;
         bool is_listed = false;  ///< Only by `replace_listed`.
+        bool is_unresolved = false;
         std::vector<Endpoint> endpoints;
         Instant next_lookup{};
         Instant urgent_until{};

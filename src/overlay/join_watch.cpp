@@ -181,19 +181,23 @@ bool is_this_member(const Settings& settings, const Endpoint& bound, const Endpo
             is_this_host(settings, endpoint));
 }
 
+bool may_be_other_host(const Settings& settings, const Endpoint& bound, const Seeds::Report& seed) {
+    const auto is_own = [&](const Endpoint& endpoint) {
+        return is_this_member(settings, bound, endpoint);
+    };
+    if (std::ranges::none_of(seed.endpoints, is_own)) return true;
+    // A name can list several hosts. But a host's own name may also have addresses that its daemon
+    // does not use.
+    return std::ranges::any_of(seed.endpoints, [&](const Endpoint& each) {
+        return !is_own(each) && !each.is_loopback() && (each.is_v4() || !bound.is_v4());
+    });
+}
+
 }  // namespace
 
 bool may_miss_seeds(Instant now, const Overlay& overlay, const Endpoint& bound) {
     return std::ranges::any_of(overlay.seeds().reports(now), [&](const Seeds::Report& seed) {
-        const auto is_own = [&](const Endpoint& endpoint) {
-            return is_this_member(overlay.settings(), bound, endpoint);
-        };
-        if (std::ranges::none_of(seed.endpoints, is_own)) return true;
-        // A name can list several hosts. But a host's own name may also have addresses that its
-        // daemon does not use.
-        return std::ranges::any_of(seed.endpoints, [&](const Endpoint& each) {
-            return !is_own(each) && !each.is_loopback() && (each.is_v4() || !bound.is_v4());
-        });
+        return may_be_other_host(overlay.settings(), bound, seed);
     });
 }
 
@@ -241,7 +245,12 @@ void OverlayWatch::add_never_joined(Instant now, const Overlay& overlay, const E
         has_joined_ || overlay.seeds().has_cache() || overlay.node().membership().peer_count() > 0;
     if (has_joined_ || overlay.seeds().names().empty()) return;
     has_joined_ = !may_miss_seeds(now, overlay, bound);
-    if (has_joined_) return;
+    // A headless Service has no name until it has a pod, so an unknown name lists no other host.
+    // The name server may also be out of reach for now, so this member is not taken for the first.
+    const auto is_other = [&](const Seeds::Report& seed) {
+        return !seed.is_unresolved && may_be_other_host(overlay.settings(), bound, seed);
+    };
+    if (std::ranges::none_of(overlay.seeds().reports(now), is_other)) return;
     present.push_back(
         {control::ConditionKind::never_joined,
          {overlay.settings().name},

@@ -105,6 +105,13 @@ def test_a_host_with_the_key_from_before_a_rotation_fails_the_probe():
             eventually(lambda: late.ask("GET", PROBE).status == 200)
 
 
+def test_the_first_host_passes_the_probe_while_the_name_of_its_seeds_is_unknown():
+    agent = member("one", "--seed", "seeds.invalid:9471")
+    agent.variables = {"RES_OPTIONS": "attempts:0"}  # No question leaves this machine.
+    with agent:
+        eventually(lambda: agent.ask("GET", PROBE).status == 200)
+
+
 def test_a_host_that_has_joined_before_passes_the_probe_when_it_is_alone():
     with member("one") as one, member("two", *seed_of(one)) as two:
         eventually(lambda: two.sees("one"))
