@@ -58,6 +58,14 @@ func bulkEvents(hostCount, size int) func(string) []figure {
 	}
 }
 
+// In measureSingleEvents, the publisher waits until its server has accepted each event.
+func measureSingleEvents(system string) []figure {
+	p, all := connect(busOf(system, singlePublisher), 3)
+	waiting := publisher{send: func(payload []byte) { p.send(payload); p.flush() }, flush: p.flush}
+	begun := readMeter()
+	return awaitDelivery(all, publishFor(*loadTime, waiting, all, smallBytes, leadEventsMax), begun)
+}
+
 // script runs in the folder of this program, where `run` puts the files of libraries/.
 func script(interpreter string, arguments ...string) *exec.Cmd {
 	command := exec.Command(interpreter, arguments...)

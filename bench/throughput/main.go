@@ -44,6 +44,7 @@ var rows = []row{
 	{"events/1/128", "nats", bulkEvents(1, 128)},
 	{"events/3/4k", "nats", bulkEvents(3, 4<<10)},
 	{"events/3/256k", "nats", bulkEvents(3, 256<<10)},
+	{"single/3/128", "nats", measureSingleEvents},
 	{"line/1gbit/128", "nats", line{rate: "1gbit"}.under(bulkEvents(3, 128))},
 	{"line/1gbit/4k", "nats", line{rate: "1gbit"}.under(bulkEvents(3, 4<<10))},
 	{"line/40ms/128", "nats", line{roundTrip: 40 * time.Millisecond}.under(bulkEvents(3, 128))},

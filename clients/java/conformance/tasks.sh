@@ -14,7 +14,8 @@ formatter() {
     [[ -f $jar ]] || maven "$PLUGINS:maven-dependency-plugin:3.8.1:copy" \
         "-Dartifact=com.google.googlejavaformat:google-java-format:$version:jar:all-deps" \
         "-DoutputDirectory=$TOOLS"
-    find . ../../tests/frameworks -name '*.java' -exec java "$QUICK" -jar "$jar" "$@" {} +
+    find . ../../tests/frameworks ../../bench -name '*.java' \
+        -exec java "$QUICK" -jar "$jar" "$@" {} +
 }
 
 is_everything() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }

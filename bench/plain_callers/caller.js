@@ -1,0 +1,42 @@
+// caller.js call|subscribe [TOPIC]: one side of a Pair in bench/plain.py.
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "grapevine-client";
+import Redis from "ioredis";
+
+const PAYLOAD_BYTES = 128;
+const redisPort = Number(process.env.REDIS_PORT ?? 0);
+const client = redisPort ? new Redis(redisPort, "127.0.0.1") : new Client();
+
+async function call() {
+  await client[redisPort ? "set" : "put"]("key", "v".repeat(PAYLOAD_BYTES));
+  console.log("ready");
+  for await (const line of createInterface({ input: process.stdin })) {
+    const [name, topic, lengthMs, pauseMs] = JSON.parse(line);
+    const [begun, used] = [performance.now(), process.cpuUsage()];
+    let count = 0;
+    for (; count === 0 || performance.now() < begun + lengthMs; count++) {
+      if (name === "get") await client.get("key");
+      else await client.publish(topic, `${process.hrtime.bigint()}`.padStart(PAYLOAD_BYTES, "0"));
+      if (pauseMs) await sleep(pauseMs);
+    }
+    const { user, system } = process.cpuUsage(used);
+    const figures = [count, (performance.now() - begun) / 1000, (user + system) / 1e6];
+    await client.publish(topic, "end");
+    console.log(JSON.stringify(figures));
+  }
+}
+
+async function subscribe() {
+  const delays = [];
+  const receive = (text) => {
+    if (text === "end") console.log(delays.splice(0).join(" "));
+    else delays.push(process.hrtime.bigint() - BigInt(text));
+  };
+  const items = await client.subscribe(process.argv[3]);
+  console.log("ready");
+  if (redisPort) client.on("message", (_, text) => receive(text));
+  else for await (const item of items) receive(item.text);
+}
+
+await (process.argv[2] === "call" ? call() : subscribe());

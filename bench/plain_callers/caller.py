@@ -1,0 +1,74 @@
+"""caller.py python|asyncio call|subscribe [TOPIC]: one side of a Pair in bench/plain.py."""
+
+import asyncio
+import inspect
+import json
+import os
+import sys
+import time
+from typing import Any
+
+import grapevine
+import grapevine.aio
+import redis
+import redis.asyncio
+
+IS_BLOCKING = sys.argv[1] == "python"
+REDIS_PORT = int(os.environ.get("REDIS_PORT", 0))
+PAYLOAD_BYTES = 128
+
+
+async def result(value: Any) -> Any:
+    return await value if inspect.isawaitable(value) else value
+
+
+async def call(client: Any) -> None:
+    await result((client.set if REDIS_PORT else client.put)("key", "v" * PAYLOAD_BYTES))
+    print("ready", flush=True)
+    for line in sys.stdin:
+        name, topic, length_ms, pause_ms = json.loads(line)
+        count, begun, used = 0, time.monotonic(), time.process_time()
+        while count == 0 or time.monotonic() < begun + length_ms / 1000:
+            response = (client.get("key") if name == "get"
+                        else client.publish(topic, str(time.monotonic_ns()).zfill(PAYLOAD_BYTES)))
+            if not IS_BLOCKING:
+                await response
+            if pause_ms:
+                await result((time.sleep if IS_BLOCKING else asyncio.sleep)(pause_ms / 1000))
+            count += 1
+        figures = [count, time.monotonic() - begun, time.process_time() - used]
+        await result(client.publish(topic, "end"))
+        print(json.dumps(figures), flush=True)
+
+
+async def subscribe(client: Any) -> None:
+    if REDIS_PORT:
+        channel = client.pubsub()
+        await result(channel.subscribe(sys.argv[3]))
+        await result(channel.get_message(timeout=None))  # The confirmation.
+        source = channel.listen()
+    else:
+        source = await result(client.subscribe(sys.argv[3]))
+    items: Any = iter(source) if IS_BLOCKING else aiter(source)
+    delays: list[int] = []
+    print("ready", flush=True)
+    while True:
+        item = next(items) if IS_BLOCKING else await anext(items)
+        payload = item["data"] if REDIS_PORT else item.payload
+        if payload == b"end":
+            print(*delays, flush=True)
+            delays.clear()
+        else:
+            delays.append(time.monotonic_ns() - int(payload))
+
+
+async def main() -> None:
+    client: Any
+    if REDIS_PORT:
+        client = (redis if IS_BLOCKING else redis.asyncio).Redis(host="127.0.0.1", port=REDIS_PORT)
+    else:
+        client = grapevine.Client() if IS_BLOCKING else grapevine.aio.Client()
+    await (call if sys.argv[2] == "call" else subscribe)(client)
+
+
+asyncio.run(main())
