@@ -58,8 +58,12 @@ func (c *Client) Publish(
 	return receipt.ID, err
 }
 
-func eventBody(topic string, payload []byte, after []string) object {
-	return object{"topic": topic, "payload_base64": toBase64(payload), "after": orEmpty(after)}
+func eventBody(topic string, payload []byte, after []string) any {
+	return struct {
+		Topic   string   `json:"topic"`
+		Payload string   `json:"payload_base64"`
+		After   []string `json:"after,omitempty"`
+	}{topic, toBase64(payload), after}
 }
 
 func (c *Client) postEvents(ctx context.Context, request call) error {

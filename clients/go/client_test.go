@@ -159,3 +159,30 @@ func TestAStaleListWarnsOnce(t *testing.T) {
 	web.Random()
 	equal(t, warnings.Load(), 1)
 }
+
+func TestGoroutinesGetTheirOwnResponsesWhileOthersGiveUp(t *testing.T) {
+	client := grapevinetest.Start(t, 1).Client(0)
+	var results []func() error
+	for number := 0; number < 20; number++ {
+		key := strings.Repeat("k", number+1)
+		must(client.Put(background, key, []byte(key), 0))
+		results = append(results, inBackground(func() error {
+			for count := 0; count < 100; count++ {
+				brief, cancel := context.WithTimeout(background, time.Duration(count)*10*time.Microsecond)
+				entry, err := client.Get(brief, key)
+				if cancel(); errors.Is(err, context.DeadlineExceeded) {
+					entry, err = client.Get(background, key)
+				}
+				if err != nil {
+					return err
+				} else if string(entry.Value) != key {
+					return errors.New(key + " got the response for " + entry.Key)
+				}
+			}
+			return nil
+		}))
+	}
+	for _, result := range results {
+		is(t, result(), nil)
+	}
+}

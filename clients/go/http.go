@@ -19,9 +19,19 @@ import (
 	"time"
 )
 
+const (
+	idleConnectionsMax = 8
+	idleTimeMax        = 30 * time.Second // The daemon closes a connection after 60.
+)
+
+type daemonTransport interface {
+	http.RoundTripper
+	CloseIdleConnections()
+}
+
 type endpoint struct {
 	url, token string
-	transport  *http.Transport
+	transport  daemonTransport
 }
 
 // requester sends requests to the daemon, and has the rules for repeating them.
@@ -72,7 +82,7 @@ func (r *requester) do(ctx context.Context, c call) error {
 	defer cancel()
 	hasNewToken := false
 	for failures := 0; ; failures++ {
-		err := r.once(bounded, c)
+		err := r.attempt(bounded, c)
 		refused, pause := refusal(err), pauseAfter(failures)
 		var unavailable *UnavailableError
 		switch {
@@ -106,6 +116,11 @@ func (r *requester) do(ctx context.Context, c call) error {
 func (r *requester) once(ctx context.Context, c call) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout+c.extraTime)
 	defer cancel()
+	return r.attempt(ctx, c)
+}
+
+// attempt needs a context with a deadline.
+func (r *requester) attempt(ctx context.Context, c call) error {
 	body, err := r.open(ctx, c)
 	if err != nil {
 		return err
@@ -200,16 +215,20 @@ func (r *requester) current() (*endpoint, error) {
 		return nil, &UnavailableError{Err: err}
 	}
 	dial := daemonDialer(address, tokenFile, r.trust)
-	transport := &http.Transport{
-		MaxIdleConnsPerHost: 8,
-		IdleConnTimeout:     30 * time.Second, // The daemon closes a connection after 60.
+	general := &http.Transport{
+		MaxIdleConnsPerHost: idleConnectionsMax,
+		IdleConnTimeout:     idleTimeMax,
 		DialContext:         dial,
 		DialTLSContext:      dial,
 	}
+	r.endpoint = &endpoint{address, token, general}
 	if strings.HasPrefix(address, "unix:") {
-		address = "http://localhost"
+		r.endpoint.url = "http://localhost"
+		// The general transport refuses a token that would break its header.
+		if token == "" || tokenPattern.MatchString(token) {
+			r.endpoint.transport = transportForSocket(general)
+		}
 	}
-	r.endpoint = &endpoint{address, token, transport}
 	return r.endpoint, nil
 }
 
