@@ -17,6 +17,7 @@ import java.security.KeyStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -37,6 +38,7 @@ public final class LibraryTest {
       closeEndsAllThreads(new Options().state(state));
       closeEndsAnUnansweredStream();
       answersThatAreNoHttpAreFailures();
+      responsesMayBeSplitButNotCut();
       HungDaemonTest.run(group);
       tlsChecksTheHostName(state);
       jsonKeepsItsTypesAndRefusesWhatIsWrong();
@@ -109,13 +111,38 @@ public final class LibraryTest {
     }
   }
 
-  private static String answerTo(String response) throws Exception {
+  private static void responsesMayBeSplitButNotCut() throws Exception {
+    long seed = Long.parseLong(System.getenv().getOrDefault("GRAPEVINE_SEED", "1"));
+    var random = new Random(seed);
+    String begin = "HTTP/1.1 200 OK\r\nPadding: ";
+    String plain = "\r\nContent-Length: 3\r\n\r\n";
+    String chunked = "\r\nTransfer-Encoding: chunked\r\n\r\n2;x=y\r\nab\r\n1\r\nc\r\n0\r\n";
+    for (String rest : List.of(plain + "abc", chunked)) {
+      for (int at = 0; at < rest.length(); at++) {
+        // Two writes can arrive together, but the end of the reader's buffer always splits.
+        String padded = begin + "a".repeat(8192 - begin.length() - at);
+        expect("abc", answerTo(padded + rest));
+        expect("abc", answerTo(begin + rest.substring(0, at), rest.substring(at)));
+        expect("unknown outcome", answerTo(begin + rest.substring(0, at)));
+        var damaged = new StringBuilder(rest);
+        damaged.setCharAt(random.nextInt(rest.length()), "\0\r\n :-09x".charAt(random.nextInt(9)));
+        String replay = "GRAPEVINE_SEED=" + seed + ": ";
+        expect(replay + answerTo(begin + damaged), replay + answerTo(padded + damaged));
+      }
+    }
+    String longest = begin + "a".repeat((64 << 10) - begin.length() - plain.length());
+    expect("abc", answerTo(longest + plain + "abc"));
+    expect("unknown outcome", answerTo(longest + "a" + plain + "abc"));
+  }
+
+  private static String answerTo(String... pieces) throws Exception {
     try (var server = new ServerSocket(0, 1, LOOPBACK);
         var client = new Client(optionsFor(server))) {
       var answer = new FutureTask<>(() -> outcome(() -> client.request("POST", "/", null).text()));
       new Thread(answer).start();
       try (var connection = server.accept()) {
-        connection.getOutputStream().write(response.getBytes());
+        connection.setTcpNoDelay(true);
+        for (String piece : pieces) connection.getOutputStream().write(piece.getBytes());
         connection.shutdownOutput();
         return answer.get();
       }

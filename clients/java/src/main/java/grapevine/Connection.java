@@ -24,6 +24,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 
@@ -32,9 +33,10 @@ final class Connection implements Closeable {
   private static final int HEAD_BYTES_MAX = 64 << 10;
   // The daemon closes a connection after 60 seconds.
   private static final long IDLE_NANOS_MAX = Duration.ofSeconds(30).toNanos();
+  private static final Pattern STATUS_LINE = Pattern.compile("http/1\\.[01] \\d{3}.*");
   private final String url;
   private final SocketChannel channel;
-  private InputStream input;
+  private Input input;
   private OutputStream output;
   private long answeredAt;
 
@@ -58,8 +60,7 @@ final class Connection implements Closeable {
       SSLSocket secure = tls == null ? null : shakeHands(tls, target.getHost());
       output = secure == null ? Channels.newOutputStream(channel) : secure.getOutputStream();
       input =
-          new BufferedInputStream(
-              secure == null ? Channels.newInputStream(channel) : secure.getInputStream());
+          new Input(secure == null ? Channels.newInputStream(channel) : secure.getInputStream());
       return this;
     } catch (IOException | RuntimeException failure) {
       close();
@@ -91,14 +92,14 @@ final class Connection implements Closeable {
 
   /** The headers in lower case, and the status as ":status". */
   Map<String, String> readHead() throws IOException {
-    var lines = readUntil("\r\n\r\n").toLowerCase(Locale.ROOT).strip().lines().toList();
-    if (lines.isEmpty() || !lines.get(0).matches("http/1\\.[01] \\d{3}.*")) {
+    var lines = input.readUntil("\r\n\r\n").toLowerCase(Locale.ROOT).strip().lines().toList();
+    if (lines.isEmpty() || !STATUS_LINE.matcher(lines.get(0)).matches()) {
       throw new IOException("no HTTP answer");
     }
     var headers = new HashMap<String, String>();
     for (String line : lines) {
-      String[] field = line.split(":", 2);
-      if (field.length == 2) headers.put(field[0], field[1].strip());
+      int colon = line.indexOf(':');
+      if (colon >= 0) headers.put(line.substring(0, colon), line.substring(colon + 1).strip());
     }
     headers.put(":status", lines.get(0).substring(9, 12));
     if (lines.get(0).startsWith("http/1.0")) headers.putIfAbsent("connection", "close");
@@ -135,9 +136,9 @@ final class Connection implements Closeable {
       }
 
       private void beginChunk() throws IOException {
-        if (hasBegun) readUntil("\r\n");
+        if (hasBegun) input.readUntil("\r\n");
         hasBegun = true;
-        left = number(readUntil("\r\n").split(";", 2)[0].strip(), 16);
+        left = number(input.readUntil("\r\n").split(";", 2)[0].strip(), 16);
         if (left == 0) left = -1;
       }
     };
@@ -182,14 +183,24 @@ final class Connection implements Closeable {
     return secure;
   }
 
-  private String readUntil(String end) throws IOException {
-    var text = new StringBuilder();
-    while (text.indexOf(end, text.length() - end.length()) < 0) {
-      int letter = input.read();
-      if (letter < 0) throw new EOFException("the connection was closed");
-      if (text.length() == HEAD_BYTES_MAX) throw new IOException("no HTTP answer");
-      text.append((char) letter);
+  /** Searches its buffer directly, because each call of read() takes a lock. */
+  private static final class Input extends BufferedInputStream {
+    Input(InputStream source) {
+      super(source);
     }
-    return text.toString();
+
+    /** Reads ISO 8859-1 up to and including an end whose last character is a line feed. */
+    String readUntil(String end) throws IOException {
+      var text = new StringBuilder(256); // Enough for the daemon's usual head.
+      while (true) {
+        int letter = pos < count ? buf[pos++] & 0xff : read();
+        if (letter < 0) throw new EOFException("the connection was closed");
+        if (text.length() == HEAD_BYTES_MAX) throw new IOException("no HTTP answer");
+        text.append((char) letter);
+        if (letter == '\n' && text.indexOf(end, text.length() - end.length()) >= 0) {
+          return text.toString();
+        }
+      }
+    }
   }
 }

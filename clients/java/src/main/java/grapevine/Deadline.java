@@ -3,13 +3,18 @@ package grapevine;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** Closes a connection when a time is over, because reads of it have no timeout. */
 final class Deadline {
+  private static final long TICK_MS = 100; // Shorter than usual timeouts; otherwise arbitrary.
   private volatile Thread thread; // Null before the first use.
+  private final AtomicReference<Future<?>> tick =
+      new AtomicReference<>(CompletableFuture.completedFuture(null));
   private final ScheduledThreadPoolExecutor timers =
       new ScheduledThreadPoolExecutor(1, work -> thread = Session.thread(work));
 
@@ -25,6 +30,7 @@ final class Deadline {
 
   /** Ends the thread. Requests that are under way keep it, and their timeouts, until they end. */
   void release() {
+    tick.getAndSet(new CompletableFuture<>()).cancel(false); // No tick follows that one.
     timers.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
     if (timers.getQueue().isEmpty()) Session.join(thread);
   }
@@ -35,6 +41,7 @@ final class Deadline {
   }
 
   <T> T within(Duration time, Closeable connection, Io<T> work) throws IOException {
+    keepTick();
     var timer = timers.schedule(() -> close(connection), time.toNanos(), TimeUnit.NANOSECONDS);
     try {
       return work.run();
@@ -44,6 +51,17 @@ final class Deadline {
     } finally {
       timer.cancel(false);
     }
+  }
+
+  /**
+   * The executor wakes its thread for each timer that becomes its earliest one. An empty timer
+   * before those of the requests reduces that to once for each tick.
+   */
+  private void keepTick() {
+    Future<?> last = tick.get();
+    if (!last.isDone()) return;
+    Future<?> next = after(Duration.ofMillis(TICK_MS), () -> {});
+    if (!tick.compareAndSet(last, next)) next.cancel(false);
   }
 
   static void close(Closeable connection) {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import grapevine.GrapevineException.Closed;
 import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.time.Duration;
@@ -133,7 +134,11 @@ final class Http {
 
   private Json content(Transport.Response response, TimeLimit limit) throws IOException {
     try (var body = response.body()) {
-      String text = new String(deadline.within(limit.left(), body, body::readAllBytes), UTF_8);
+      byte[] bytes =
+          body instanceof ByteArrayInputStream // The transport has read all of it.
+              ? body.readAllBytes()
+              : deadline.within(limit.left(), body, body::readAllBytes);
+      String text = new String(bytes, UTF_8);
       if (text.isEmpty()) return new Json(null);
       boolean isJson = response.header().apply("content-type").contains("json");
       return isJson ? Json.parse(text) : new Json(text);

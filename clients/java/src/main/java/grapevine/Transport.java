@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
@@ -28,6 +29,7 @@ import javax.net.ssl.TrustManagerFactory;
 final class Transport {
   // A refusal that has made a write fail has arrived already, so a short time is enough.
   private static final Duration EARLY_ANSWER_TIME = Duration.ofMillis(100);
+  private static final Pattern METHOD = Pattern.compile("[A-Za-z]+");
   private final Queue<Connection> idle = new ArrayBlockingQueue<>(8);
   private final String ca;
   private final Deadline deadline;
@@ -55,7 +57,8 @@ final class Transport {
   Response send(Request request) throws IOException {
     boolean isUnix = request.url().startsWith("unix:");
     URI target = URI.create((isUnix ? "http://localhost" : request.url()) + request.path());
-    byte[] head = head(request, URI.create(target.toASCIIString()));
+    String ascii = target.toASCIIString();
+    byte[] head = head(request, ascii.equals(target.toString()) ? target : URI.create(ascii));
     if (request.limit().isOver())
       throw new Unavailable("the time was over before the request was sent");
     Connection connection = take(request, target);
@@ -82,7 +85,7 @@ final class Transport {
     if (target.getHost() == null) {
       throw new IllegalArgumentException("the URL of the daemon has no valid host name");
     }
-    if (!request.method().matches("[A-Za-z]+")) {
+    if (!METHOD.matcher(request.method()).matches()) {
       throw new IllegalArgumentException("'" + request.method() + "' is no method of HTTP");
     }
     var head = new StringBuilder(request.method() + " " + target.getRawPath());
