@@ -118,8 +118,8 @@ def measure(language: str, systems: dict[str, list[dict[str, object]]],
             runs = [{name: pair.measure(row, options.seconds) for name, pair in pairs.items()}
                     for _ in range(options.runs)]
             for name in pairs:
-                first, second = map(statistics.median, zip(*(run[name] for run in runs)))
-                figures[name][row] = first, second
+                figures[name][row] = (statistics.median(run[name][0] for run in runs),
+                                      statistics.median(run[name][1] for run in runs))
     return figures
 
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import grapevine
 import grapevine.aio
-import redis
-import redis.asyncio
+import redis  # type: ignore[import]
+import redis.asyncio  # type: ignore[import]
 
 IS_BLOCKING = sys.argv[1] == "python"
 REDIS_PORT = int(os.environ.get("REDIS_PORT", 0))
@@ -34,7 +34,7 @@ async def call(client: Any) -> None:
             if not IS_BLOCKING:
                 await response
             if pause_ms:
-                await result((time.sleep if IS_BLOCKING else asyncio.sleep)(pause_ms / 1000))
+                await asyncio.sleep(pause_ms / 1000)
             count += 1
         figures = [count, time.monotonic() - begun, time.process_time() - used]
         await result(client.publish(topic, "end"))
