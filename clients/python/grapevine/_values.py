@@ -2,6 +2,7 @@
 
 import base64
 import dataclasses
+import functools
 import math
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass
@@ -226,8 +227,12 @@ def bytes_at(data: Json, key: str) -> bytes | None:
 def read(kind: type[T], data: Json, **given: object) -> T:
     """Ignores unknown fields, which newer daemons may add."""
     described: Any = kind
-    found = {field.name: data.get(field.name) for field in dataclasses.fields(described)}
-    return kind(**{**found, **given})
+    return kind(*map({**data, **given}.get, _field_names(described)))
+
+
+@functools.cache
+def _field_names(kind: Any) -> list[str]:
+    return [field.name for field in dataclasses.fields(kind)]
 
 
 def check_body(check: Check) -> Json:
