@@ -34,7 +34,7 @@ from ._values import (
     read_record,
     to_base64,
 )
-from ._waiting import Deadline, task_call
+from ._waiting import Deadline, Steps, run_blocking, task_call
 
 
 class Client:
@@ -177,8 +177,7 @@ class Client:
 
     def get(self, key: str) -> Entry | None:
         """A key of the shared map."""
-        deadline = self._http.deadline()
-        return self._whole(self._on_key("GET", f"state/{escape(key)}", deadline), deadline)
+        return run_blocking(self._get(key, self._http.deadline()))
 
     def follow(self, prefix: str, *, saved: bool = False) -> FollowedKeys:
         """Waits for the present keys that begin with `prefix`, and keeps a copy of them current.
@@ -263,6 +262,12 @@ class Client:
     def _change(self, key: str, body: Json) -> Entry:
         return read_entry(self.request("PUT", f"state/{escape(key)}", body))
 
+    def _get(self, key: str, deadline: Deadline) -> Steps[Entry | None]:
+        data = yield from self._on_key_steps("GET", f"state/{escape(key)}", deadline)
+        if data and data.get("element_count"):  # A set can have further pages.
+            yield None
+        return self._whole(data, deadline)
+
     def _whole(self, data: Json | None, deadline: Deadline) -> Entry | None:
         """Reads the further pages of a set, which can be deleted or replaced meanwhile."""
         if data and data.get("element_count", 0) > len(data.get("elements", ())):
@@ -276,9 +281,12 @@ class Client:
         return read_entry(data) if data else None
 
     def _on_key(self, method: str, path: str, deadline: Deadline | None = None) -> Any:
+        return run_blocking(self._on_key_steps(method, path, deadline or self._http.deadline()))
+
+    def _on_key_steps(self, method: str, path: str, deadline: Deadline) -> Steps[Any]:
         """None if the key does not exist."""
         try:
-            return self._http.request(method, path, None, deadline)
+            return (yield from self._http.request_steps(method, path, None, deadline))
         except Refused as refused:
             if (refused.status, refused.field) != (404, "key"):
                 raise

@@ -11,19 +11,23 @@ import threading
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator
+from http.client import HTTPResponse
 from typing import Any, TypeVar
 
+from . import _wire
 from ._batch import Batch
 from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable, UnknownOutcome
 from ._fork import check_for_fork, private_socket
 from ._port_owner import check_port_owner
-from ._waiting import Deadline, Signal
+from ._waiting import Deadline, Signal, Steps, run_blocking
 
 _T = TypeVar("_T")
 _IDLE_CONNECTIONS_MAX = 8
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
 _ANSWER_SECONDS = 0.1  # A repetition with less time would only make its outcome unknown.
+_FIRST_READ_BYTES_MAX = 1 << 16  # http.client reads a longer response.
+_BUSY = (429, 503)
 _NETWORK_ERRORS = (OSError, ValueError, http.client.HTTPException)
 
 
@@ -76,6 +80,33 @@ def _connect_tcp(host: str, port: int, deadline: Deadline) -> socket.socket:
     raise failure
 
 
+def _content_type(body: bytes | None) -> str:
+    return "application/octet-stream" if isinstance(body, Batch) else "application/json"
+
+
+def _refusal(method: str, path: str, status: int, content_type: str, content: bytes) -> Refused:
+    is_problem = "problem+json" in content_type
+    problem = json.loads(content) if is_problem else {"detail": f"HTTP {status}"}
+    refused = Refused(status, *(problem.get(key, "") for key in ("detail", "cure", "field")))
+    if status == 504:
+        raise UnknownOutcome(f"the outcome of {method} {path} is unknown: {refused}")
+    return refused
+
+
+def _checked(method: str, path: str, response: HTTPResponse) -> HTTPResponse:
+    # http.client takes the end of the connection for the end of the header.
+    if response.length is None and not response.chunked:
+        response.close()
+        raise http.client.HTTPException("the answer is incomplete")
+    if response.status < 300:
+        return response
+    content_type = response.headers.get("Content-Type", "")
+    refused = _refusal(method, path, response.status, content_type, response.read())
+    if response.status == 429 and response.headers.get("Retry-After", "").isdigit():
+        refused.retry_after = float(response.headers["Retry-After"])
+    raise refused
+
+
 class _Connection:
     def __init__(self, endpoint: Endpoint, ca: str, deadline: Deadline) -> None:
         self.endpoint = endpoint
@@ -111,6 +142,8 @@ class _Connection:
             self.http.close()
             raise Unavailable(f"cannot reach the daemon at {endpoint.url}: {failure}") from failure
         self.socket: socket.socket = self.http.sock
+        # The shortcut is `_wire`. Over TCP there may be a proxy, so http.client does all the work.
+        self.has_shortcut = url.scheme == "unix" and not _wire.is_http_client_patched()
 
     def is_usable(self) -> bool:
         if self.http.sock is None or time.monotonic() - self._used_at > _IDLE_SECONDS_MAX:
@@ -120,12 +153,8 @@ class _Connection:
         poller.register(self.socket, select.POLLIN)
         return not poller.poll(0)
 
-    def send(
-        self, method: str, path: str, body: bytes | None, deadline: Deadline
-    ) -> http.client.HTTPResponse:
-        headers = {"Accept": "application/json", "Content-Type": "application/json"}
-        if isinstance(body, Batch):
-            headers["Content-Type"] = "application/octet-stream"
+    def send(self, method: str, path: str, body: bytes | None, deadline: Deadline) -> HTTPResponse:
+        headers = {"Accept": "application/json", "Content-Type": _content_type(body)}
         if self.endpoint.token:
             headers["Authorization"] = f"Bearer {self.endpoint.token}"
         self._used_at = time.monotonic()
@@ -133,26 +162,60 @@ class _Connection:
         try:
             self.http.request(method, self._prefix + path, body, headers)
         except (ConnectionError, ssl.SSLError) as failure:
-            self.http.close()  # The daemon acts only on a whole request.
-            raise Unavailable(f"cannot send {method} {path}: {failure}") from failure
+            raise self._not_sent(method, path, failure) from failure
         _limit(self.socket, deadline)
-        response = self.http.getresponse()
-        # http.client takes the end of the connection for the end of the header.
-        if response.length is None and not response.chunked:
-            response.close()
-            raise http.client.HTTPException("the answer is incomplete")
-        if response.status < 300:
-            return response
-        is_problem = "problem+json" in response.headers.get("Content-Type", "")
-        content = response.read()
-        problem = json.loads(content) if is_problem else {"detail": f"HTTP {response.status}"}
-        texts = (problem.get(key, "") for key in ("detail", "cure", "field"))
-        refused = Refused(response.status, *texts)
-        if response.status == 504:
-            raise UnknownOutcome(f"the outcome of {method} {path} is unknown: {refused}")
-        if response.status == 429 and response.headers.get("Retry-After", "").isdigit():
-            refused.retry_after = float(response.headers["Retry-After"])
-        raise refused
+        return _checked(method, path, self.http.getresponse())
+
+    def exchange(
+        self, method: str, path: str, body: bytes | None, deadline: Deadline
+    ) -> Steps[tuple[str, bytes]]:
+        """Returns the content type and the body of the response."""
+        kind, token = _content_type(body), self.endpoint.token
+        request = self.has_shortcut and _wire.format_request(method, path, kind, token, body)
+        if not request:
+            yield None
+            response = self.send(method, path, body, deadline)
+            if response.length != 0 and not response.will_close:
+                _limit(self.socket, deadline)
+            return response.headers.get("Content-Type", ""), response.read()
+        self._used_at = time.monotonic()
+        self.socket.setblocking(False)
+        try:
+            if (sent := self.socket.send(request)) < len(request):
+                yield None
+                _limit(self.socket, deadline)
+                self.socket.sendall(request[sent:])
+        except ConnectionError as failure:
+            raise self._not_sent(method, path, failure) from failure
+        data = yield from self._first_bytes(deadline)
+        if usual := _wire.parse_usual_response(data):
+            if usual[0] >= 300:
+                raise _refusal(method, path, *usual)
+            return usual[1:]
+        yield None
+        response = _wire.resume_response(data, lambda size: self._receive(size, deadline))
+        try:
+            return response.headers.get("Content-Type", ""), _checked(method, path, response).read()
+        finally:
+            if response.will_close:
+                self.http.close()
+
+    def _not_sent(self, method: str, path: str, failure: OSError) -> Unavailable:
+        self.http.close()  # The daemon acts only on a whole request.
+        return Unavailable(f"cannot send {method} {path}: {failure}")
+
+    def _first_bytes(self, deadline: Deadline) -> Steps[bytes]:
+        while (yield self.socket.fileno()):
+            try:  # A busy loop can resume its task after the deadline, with the response waiting.
+                return self.socket.recv(_FIRST_READ_BYTES_MAX)
+            except BlockingIOError:
+                if not deadline.left():
+                    break
+        return self._receive(_FIRST_READ_BYTES_MAX, deadline)
+
+    def _receive(self, size: int, deadline: Deadline) -> bytes:
+        _limit(self.socket, deadline)
+        return self.socket.recv(size)
 
 
 class Http:
@@ -163,6 +226,7 @@ class Http:
         self.settings = settings
         self._overlay = settings.overlay
         self._endpoint: Endpoint | None = None
+        self._has_shortcut = False  # Whether the newest connection has it.
         # The list has no lock, because a signal handler may publish while its thread would hold it.
         self._idle: list[_Connection] = []
 
@@ -184,24 +248,44 @@ class Http:
     def request(
         self, method: str, path: str, body: object = None, deadline: Deadline | None = None
     ) -> Any:
-        until = deadline or self.deadline()
-        attempt = functools.partial(self.request_once, method, path, body, until)
-        return self.repeat(method, attempt, until)
+        return run_blocking(self.request_steps(method, path, body, deadline or self.deadline()))
+
+    def request_steps(self, method: str, path: str, body: object, deadline: Deadline) -> Steps[Any]:
+        attempt = functools.partial(self._attempt, method, path, body, deadline)
+        return self._repeat(method, attempt, deadline, _BUSY)
+
+    def request_once(self, method: str, path: str, body: object, deadline: Deadline) -> Any:
+        return run_blocking(self._attempt(method, path, body, deadline))
 
     def repeat(
         self,
         method: str,
         attempt: Callable[[], _T],
         deadline: Deadline,
-        statuses: tuple[int, ...] = (429, 503),
+        statuses: tuple[int, ...] = _BUSY,
     ) -> _T:
+        def steps() -> Steps[_T]:
+            yield None
+            return attempt()
+
+        return run_blocking(self._repeat(method, steps, deadline, statuses))
+
+    def _repeat(
+        self,
+        method: str,
+        attempt: Callable[[], Steps[_T]],
+        deadline: Deadline,
+        statuses: tuple[int, ...],
+    ) -> Steps[_T]:
         """Repeats a request until the deadline, while that cannot repeat its effect."""
+        if not (self._idle and self._has_shortcut):
+            yield None  # A task may wait long for a thread, and must hold no connection meanwhile.
         has_new_token, next_pauses = False, pauses()
         while True:
             pause = next(next_pauses)
             self.check_open()
             try:
-                return attempt()
+                return (yield from attempt())
             except Refused as refused:
                 pause = max(pause, refused.retry_after)
                 if refused.status == 401 and not has_new_token:
@@ -215,30 +299,34 @@ class Http:
                 self.reset()
                 if (failure.was_sent and method != "GET") or _is_too_late(pause, deadline):
                     raise
+            yield None
             self.pause(deadline.at_most(pause))
 
-    def request_once(self, method: str, path: str, body: object, deadline: Deadline) -> Any:
+    def _attempt(self, method: str, path: str, body: object, deadline: Deadline) -> Steps[Any]:
+        if not self._overlay:
+            yield None
         path = self._absolute(path, deadline)
         content = body if body is None or isinstance(body, Batch) else json.dumps(body).encode()
-        connection = self._take(deadline)
+        if not (idle := self._take_idle(deadline)):
+            yield None
+        connection = idle or self._take(deadline)
         try:
             with deadline.interrupting(lambda: cut(connection.socket)):
-                response = connection.send(method, path, content, deadline)
-                if response.length != 0 and not response.will_close:
-                    _limit(connection.socket, deadline)
-                text = response.read().decode()
-            is_json = "json" in response.headers.get("Content-Type", "")
-            answer = json.loads(text) if is_json else text or None
+                content_type, data = yield from connection.exchange(method, path, content, deadline)
+            answer = json.loads(data.decode()) if "json" in content_type else data.decode() or None
         except (Refused, UnknownOutcome):
             self._keep(connection, deadline)
             raise
         except _NETWORK_ERRORS as failure:
             connection.http.close()
             raise Unavailable(f"no answer to {method} {path}: {failure}", True) from failure
+        except GeneratorExit:  # The task was cancelled.
+            connection.http.close()
+            raise
         self._keep(connection, deadline)
         return answer
 
-    def open_session(self, deadline: Deadline) -> tuple[socket.socket, http.client.HTTPResponse]:
+    def open_session(self, deadline: Deadline) -> tuple[socket.socket, HTTPResponse]:
         self.reset()
         path = self._absolute("sessions", deadline)
         connection = self._take(deadline)
@@ -265,16 +353,22 @@ class Http:
         except IndexError:
             return None
 
-    def _take(self, deadline: Deadline) -> _Connection:
+    def _take_idle(self, deadline: Deadline) -> _Connection | None:
         check_for_fork()
         if not deadline.left():
             raise Unavailable("the time was over before the request could be sent")
-        endpoint = self._endpoint = self._endpoint or self.settings.find()
         while connection := self._pop_idle():
-            if connection.endpoint is endpoint and connection.is_usable():
+            if connection.endpoint is self._endpoint and connection.is_usable():
                 return connection
             connection.http.close()
-        return _Connection(endpoint, self.settings.ca, deadline)
+        return None
+
+    def _take(self, deadline: Deadline) -> _Connection:
+        if not (connection := self._take_idle(deadline)):
+            endpoint = self._endpoint = self._endpoint or self.settings.find()
+            connection = _Connection(endpoint, self.settings.ca, deadline)
+            self._has_shortcut = connection.has_shortcut
+        return connection
 
     def _keep(self, connection: _Connection, deadline: Deadline) -> None:
         if deadline.cancellation.is_set:  # Another thread may be about to cut it.

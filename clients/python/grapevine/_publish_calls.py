@@ -13,9 +13,9 @@ import time
 from . import _batch
 from ._errors import Error, Unavailable
 from ._fork import check_for_fork, watch_forks
-from ._publisher import event_body, publish_one, wait_for_subscriptions
+from ._publisher import event_body, publish_steps, wait_for_subscriptions
 from ._session import GRACE_SECONDS, Session
-from ._tasks import run_on_thread
+from ._tasks import run_on_thread, run_steps
 from ._waiting import Deadline, Signal
 
 
@@ -113,10 +113,8 @@ class PublishCalls:
             if event_id := await self._wait(loop, call):
                 return event_id
         try:
-            body, seconds = event_body(topic, payload, after), end - time.monotonic()
-            return await run_on_thread(
-                session, lambda: publish_one(session, body, Deadline.of_call(seconds))
-            )
+            body, deadline = event_body(topic, payload, after), Deadline(end - time.monotonic())
+            return await run_steps(session, publish_steps(session, body, deadline), deadline)
         finally:
             self._advance(loop)
 

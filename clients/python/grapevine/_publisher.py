@@ -18,7 +18,7 @@ from ._errors import Closed, Error, Refused, Unavailable, log
 from ._fork import check_for_fork, start_thread, watch_forks
 from ._session import Session
 from ._values import Json, to_base64
-from ._waiting import Deadline, Signal
+from ._waiting import Deadline, Signal, Steps, run_blocking
 
 BUFFER_BYTES_MAX = 1 << 20  # At the limit, `publish` waits.
 FAILURES_MAX = 1024  # At the limit, the last range grows, and counts as possibly sent.
@@ -79,8 +79,15 @@ def wait_for_subscriptions(session: Session, deadline: Deadline) -> None:
 
 
 def publish_one(session: Session, body: Json, deadline: Deadline) -> str:
-    wait_for_subscriptions(session, deadline)
-    return str(session.http.request("POST", "events", body, deadline)["id"])
+    return run_blocking(publish_steps(session, body, deadline))
+
+
+def publish_steps(session: Session, body: Json, deadline: Deadline) -> Steps[str]:
+    if session.has_waiting_parts:
+        yield None
+        wait_for_subscriptions(session, deadline)
+    receipt = yield from session.http.request_steps("POST", "events", body, deadline)
+    return str(receipt["id"])
 
 
 class Publisher:

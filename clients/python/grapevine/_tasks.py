@@ -2,7 +2,6 @@
 
 import asyncio
 import concurrent.futures
-import contextlib
 import contextvars
 import functools
 import time
@@ -12,7 +11,7 @@ from typing import TypeVar
 
 from . import _session
 from ._fork import check_for_fork
-from ._waiting import Cancellation, Deadline, Signal, task_call
+from ._waiting import Cancellation, Deadline, Signal, Steps, run_blocking, task_call
 
 _T = TypeVar("_T")
 _THREADS_MAX = 32  # Of one client. Further requests wait, within their timeout.
@@ -58,21 +57,54 @@ async def run_on_thread(
         raise
 
 
+async def run_steps(session: _session.Session, steps: Steps[_T], deadline: Deadline) -> _T:
+    """Runs a request on the loop for as long as it waits only for its response."""
+    loop = asyncio.get_running_loop()
+    try:
+        descriptor = next(steps)
+        while descriptor is not None:
+            loop.add_reader(descriptor, _wake, woken := loop.create_future())
+            timer = loop.call_later(deadline.left(), _wake, woken)
+            try:
+                await woken
+            finally:
+                timer.cancel()
+                loop.remove_reader(descriptor)
+            descriptor = steps.send(True)
+    except StopIteration as end:
+        result: _T = end.value
+        return result
+    except BaseException:
+        steps.close()
+        raise
+    try:
+        return await run_on_thread(session, lambda: run_blocking(steps))
+    except asyncio.CancelledError:
+        deadline.cancellation.set()
+        raise
+
+
+def _wake(woken: asyncio.Future[None]) -> None:
+    if not woken.done():
+        woken.set_result(None)
+
+
 async def wait_for(
     signal: Signal, is_done: Callable[[], object], deadline: Deadline | None = None
 ) -> None:
-    changed = asyncio.Event()
-    wake = functools.partial(asyncio.get_running_loop().call_soon_threadsafe, changed.set)
-    try:
-        while True:
-            with signal.lock:
-                if is_done() or (deadline and not deadline.left()):
-                    return
-                changed.clear()
-                signal.wakers.add(wake)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(deadline.left() if deadline else None):
-                    await changed.wait()
-    finally:
+    loop = asyncio.get_running_loop()
+    while True:
+        woken = loop.create_future()
+        wake = functools.partial(loop.call_soon_threadsafe, _wake, woken)
         with signal.lock:
-            signal.wakers.discard(wake)
+            if is_done() or (deadline and not deadline.left()):
+                return
+            signal.wakers.add(wake)
+        timer = deadline and loop.call_later(deadline.left(), _wake, woken)
+        try:
+            await woken
+        finally:
+            if timer:
+                timer.cancel()
+            with signal.lock:
+                signal.wakers.discard(wake)

@@ -5,13 +5,29 @@ import contextvars
 import math
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
+from typing import TypeVar
 
 from ._fork import end_inherited_thread
 
 # A signal handler that waits releases the lock, so the wait that it interrupts can miss a change.
 _MAIN_THREAD_WAIT_SECONDS_MAX = 1
 _WAIT_SECONDS_MAX = 1_000_000  # poll() takes no more than 2^31 milliseconds.
+
+_T = TypeVar("_T")
+# Threads and tasks run the same code for a request: a generator that yields before each wait. A
+# thread ignores that. For a task, a descriptor means "send me True when this is readable, or at
+# the deadline", and None means "continue me on a thread".
+Steps = Generator[int | None, bool | None, _T]
+
+
+def run_blocking(steps: Steps[_T]) -> _T:
+    try:
+        while True:
+            next(steps)
+    except StopIteration as end:
+        result: _T = end.value
+        return result
 
 
 class Cancellation:

@@ -1,4 +1,4 @@
-"""The client for asyncio. Requests run on its own threads; lookups and items need none.
+"""The client for asyncio. A call that could block the loop runs on a thread of the client.
 
 Limit any call with `asyncio.timeout`. A cancelled wait loses no item. A cancelled request is not
 repeated, but may have had its effect.
@@ -15,7 +15,7 @@ from . import _client, _keys, _lookup, _publisher, _queries, _registration, _ses
 from ._batch import entry_of
 from ._errors import Closed, NoAnswer, NotSent
 from ._publish_calls import PublishCalls
-from ._tasks import run_on_thread, wait_for
+from ._tasks import run_on_thread, run_steps, wait_for
 from ._values import DrainResult, Entry, Health, Instance, Item, KeyChange, Query
 from ._waiting import Deadline
 
@@ -287,7 +287,6 @@ class Client:
     record = _request(_client.Client.record)
     set_record = _request(_client.Client.set_record)
     delete_record = _request(_client.Client.delete_record)
-    get = _request(_client.Client.get)
     put = _request(_client.Client.put)
     add = _request(_client.Client.add)
     change_set = _request(_client.Client.change_set)
@@ -307,6 +306,11 @@ class Client:
     ) -> str:
         """Returns the id of the event. Events are published in the order in which calls begin."""
         return await self._calls.publish(topic, payload, _client._texts(after))
+
+    async def get(self, key: str) -> Entry | None:
+        """A key of the shared map."""
+        inner, deadline = self._inner, Deadline(self._inner._http.timeout)
+        return await run_steps(inner._session, inner._get(key, deadline), deadline)
 
     def publisher(self) -> Publisher:
         """For many events: it buffers them, and sends them in batches."""
