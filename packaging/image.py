@@ -17,6 +17,7 @@ USER = 9470  # The number of the API's port; unlikely to be a user of the host.
 # BusyBox is for script checks, and for the Kubernetes manifests in container/.
 PACKAGES = ["openssl", "libgcc-s1", "ca-certificates", "busybox", "base-files"]
 PLATFORMS = {"armhf": {"architecture": "arm", "variant": "v7"}}
+OWN_FOLDERS = ("./var/lib/grapevine", "./run/grapevine")
 SECOND_NS = 10**9
 SETTINGS = {
     "User": f"{USER}:{USER}",
@@ -48,11 +49,13 @@ def fill(root: Path, deb: Path, architecture: str) -> None:
     (root / "etc/ssl/certs/ca-certificates.crt").write_text(
         "\n".join(file.read_text() for file in authorities))
     (root / "var/lib/grapevine").mkdir(mode=0o700)
+    # A new volume of Docker gets the owner of this folder, so the daemon can put its socket there.
+    (root / "run/grapevine").mkdir(mode=0o755)
     (root / "tmp").chmod(0o1777)
 
 
 def with_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
-    entry.uid = entry.gid = USER if entry.name == "./var/lib/grapevine" else 0
+    entry.uid = entry.gid = USER if entry.name in OWN_FOLDERS else 0
     entry.uname = entry.gname = ""
     entry.mtime = 0
     return entry
