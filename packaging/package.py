@@ -33,7 +33,7 @@ LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev",
 LINKED_INTO_STATIC = ("libc6-dev", "libssl-dev")
 # The folders of examples/ that the guides and tutorials name.
 EXAMPLES = ("alerts", "ansible", "chef", "containers", "datacenters", "gossip", "haproxy", "nginx",
-            "pipeline", "prometheus", "rumor")
+            "pipeline", "prometheus", "rumor", "socket-io")
 
 
 def output_of(*command: str | Path, **variables: str) -> str:
@@ -112,7 +112,7 @@ def install_examples(prefix: Path) -> None:
     examples = prefix / "share/doc/grapevine/examples"
     for name in EXAMPLES:
         shutil.copytree(CHECKOUT / "examples" / name, examples / name,
-                        ignore=shutil.ignore_patterns(".*", "build", "__pycache__"))
+                        ignore=shutil.ignore_patterns(".*", "build", "__pycache__", "node_modules"))
     with (prefix / "share/grapevine/files").open("a") as installed:
         for path in sorted(examples.rglob("*")):
             # Not the modes of the checkout: the renderer refuses files that a group can change.

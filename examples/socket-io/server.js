@@ -1,0 +1,27 @@
+// A chat whose replicas share their broadcasts. See docs/guide/run-in-containers.md.
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { hostname } from "node:os";
+import { createAdapter } from "grapevine-client/socket.io";
+import { Server } from "socket.io";
+
+const page = readFileSync(new URL("index.html", import.meta.url));
+const adapter = createAdapter({ name: "chat" });
+
+const server = createServer((request, response) => {
+  if (request.url === "/ready") response.writeHead(adapter.connected ? 200 : 503).end();
+  else response.writeHead(200, { "Content-Type": "text/html; charset=utf-8" }).end(page);
+});
+// Without long polling, the replicas need no sticky sessions.
+const io = new Server(server, { adapter, transports: ["websocket"] });
+io.on("connection", (socket) => {
+  socket.emit("replica", hostname());
+  socket.on("chat", (text) => io.emit("chat", text));
+});
+server.listen(3000);
+
+await Promise.race([once(process, "SIGTERM"), once(process, "SIGINT")]);
+io.emit("chat", `${hostname()} stops`);
+// This hands the last broadcasts to the daemon. A process that just exits can lose them.
+await io.close();

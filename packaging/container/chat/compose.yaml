@@ -1,0 +1,31 @@
+# A daemon and two replicas of a web application. See docs/guide/run-in-containers.md.
+services:
+  grapevine:
+    image: localhost/grapevine:0.8.0
+    hostname: grapevine
+    environment:
+      GRAPEVINE_OVERLAY_NAME: chat
+      # No other daemon joins this one.
+      GRAPEVINE_OVERLAY_BIND: 127.0.0.1:9471
+      GRAPEVINE_HTTP_SOCKET: /run/grapevine/api.sock
+      GRAPEVINE_HTTP_SOCKET_GROUP: "9470"
+    volumes: ["socket:/run/grapevine", "state:/var/lib/grapevine"]
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges"]
+    restart: unless-stopped
+  web:
+    # Replace this with your application. It must not run as root or as user 9470, because these
+    # are administrators on the socket.
+    image: localhost/chat:1
+    group_add: ["9470"]
+    # The folder, because a daemon that restarts makes a new socket.
+    volumes: ["socket:/run/grapevine:ro"]
+    # Compose then stops the daemon last, so that it gets the last broadcasts.
+    depends_on: [grapevine]
+    ports: ["127.0.0.1:3000-3001:3000"]
+    deploy: {replicas: 2}
+    restart: unless-stopped
+volumes:
+  socket: {}
+  state: {}
