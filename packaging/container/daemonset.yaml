@@ -1,4 +1,12 @@
-# One daemon on each node, in the node's network. See packaging/README.md.
+# One daemon on each node, in the node's network. See docs/guide/run-in-containers.md.
+apiVersion: scheduling.k8s.io/v1
+kind: PriorityClass
+metadata:
+  name: grapevine
+# Above ordinary pods, which have 0, and below those of the system.
+value: 1000000
+description: The pods of a node need its daemon, so it may evict some of them from a full node.
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,6 +43,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: grapevine}
     spec:
+      priorityClassName: grapevine
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
@@ -86,8 +95,9 @@ spec:
             - {name: dns-tcp, containerPort: 8600, protocol: TCP}
           livenessProbe:
             httpGet: {host: 127.0.0.1, port: 9470, path: /v1/health}
+          # A daemon that cannot join the others, such as one with an old key, is not ready.
           readinessProbe:
-            httpGet: {host: 127.0.0.1, port: 9470, path: /v1/ready}
+            httpGet: {host: 127.0.0.1, port: 9470, path: "/v1/ready?without=never_joined"}
           # No limit of processor time: a throttled daemon answers late, and is suspected.
           resources:
             requests: {cpu: 50m, memory: 64Mi}
