@@ -1,4 +1,5 @@
-# A tag such as v0.6.0 makes a release with the packages and their checksums.
+# A tag such as v0.6.0 makes a release with the packages, the image and the libraries for Python
+# and Node, and pushes the image to the registry of the repository.
 name: release
 
 on:
@@ -21,12 +22,18 @@ jobs:
       - name: Install what the actions need
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends ca-certificates git
+          apt-get install --yes --no-install-recommends ca-certificates git python3-pip
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
-      - run: ./dev package
+      - run: ./dev package image
       - name: Check that the tag names the version of the program
         run: test "$(build/release/grapevine --version)" = "grapevine ${GITHUB_REF_NAME#v}"
+      - name: Pack the libraries
+        run: |
+          python3 -m pip wheel --no-deps --wheel-dir build/packages ./clients/python
+          cd clients/typescript
+          npm ci
+          npm pack --pack-destination ../../build/packages
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -39,10 +46,22 @@ jobs:
     timeout-minutes: 15
     permissions:
       contents: write
+      packages: write
     steps:
       - uses: actions/download-artifact@v4
         with:
           name: packages
+      # Before the release, because only this step can be repeated.
+      - name: Push the image
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          image=ghcr.io/${GITHUB_REPOSITORY,,}:$version
+          docker load --input "grapevine-$version-image-amd64.tar"
+          docker tag "localhost/grapevine:$version" "$image"
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker push "$image"
       - name: Attach the packages and their checksums
         env:
           GH_TOKEN: ${{ github.token }}
