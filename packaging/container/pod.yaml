@@ -1,4 +1,4 @@
-# A web server that registers at the daemon of its node. See packaging/README.md.
+# A web server that registers at the daemon of its node. See docs/reference/kubernetes.md.
 #
 # The volume gives one namespace the daemon's socket. Pod security allows a claim, but no hostPath.
 apiVersion: v1
