@@ -12,10 +12,10 @@ RELEASE_STEPS=(layers format workflows build unit web system clients scenarios s
     calls consul-clients grpc-clients frameworks benchmarks
     libraries old-programs mono lint-libraries sanitizers fuzz asan
     setup provisioning platforms install deploys containers pipeline pipeline-hosts alerts endurance
-    other-builds upgrades unit-gcc tsan arm bare
+    kubernetes other-builds upgrades unit-gcc tsan arm bare
     seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
 SIDE_STEPS='setup provisioning platforms install deploys containers pipeline pipeline-hosts'
-SIDE_STEPS+=' alerts endurance'
+SIDE_STEPS+=' alerts endurance kubernetes'
 SIDE_BEGINS_WITH=calls
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
@@ -495,6 +495,15 @@ step_setup() {
     test_packaging setup
 }
 
+step_kubernetes() {
+    local reason
+    need_root
+    reason=$(python3 -B tests/packaging/recipes.py --why-not)
+    [[ -z $reason ]] || skip_step "$reason"
+    [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
+    test_packaging recipes
+}
+
 step_bare() { JOBS=$JOBS test_packaging bare; }
 
 step_provisioning() {
@@ -593,7 +602,7 @@ need_for_steps() {
     for step in "$@"; do
         case $step in
             workflows | *libraries | old-programs | calls | platforms | consul-clients | \
-                containers | setup)
+                containers | setup | kubernetes)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
@@ -608,6 +617,7 @@ need_for_steps() {
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             pipeline-hosts) sections+=(clients roots provisioning) ;;
+            kubernetes) sections+=(roots kubernetes) ;;
             bare) sections+=(roots) ;;
             deploys) sections+=(roots install) ;;
             setup) sections+=(released roots install setup) ;;

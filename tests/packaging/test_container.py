@@ -110,7 +110,9 @@ def two_nodes() -> Iterator[list[Node]]:
         for number in (1, 2):
             root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-")))
             host = lan.attach()
-            podman = stack.enter_context(engine(host, f"192.0.2.1 {seeds}\n192.0.2.2 {seeds}\n"))
+            # As in Kubernetes, the name does not resolve to a daemon that starts later.
+            names = "".join(f"192.0.2.{started} {seeds}\n" for started in range(1, number + 1))
+            podman = stack.enter_context(engine(host, names))
             podman("load", "--quiet", "--input", archive())
             nodes.append(Node(number, host, podman, root, sources))
             host.ip("route", "add", f"10.244.{3 - number}.0/24", "via", f"192.0.2.{3 - number}")
@@ -220,3 +222,7 @@ def test_the_files_match_their_schemas() -> None:
                  "check_jsonschema", "--builtin-schema", "vendor.compose-spec")
     check_schema(DAEMON_SET, "hostNetwork", "kubernetes_validate", "--strict")
     check_schema(POD, "preStop", "kubernetes_validate", "--strict")
+    check_schema(FILES / "chat/compose.yaml", "read_only",
+                 "check_jsonschema", "--builtin-schema", "vendor.compose-spec")
+    for name in ("sidecar.yaml", "with-daemonset.yaml"):
+        check_schema(FILES / "chat" / name, "readinessProbe", "kubernetes_validate", "--strict")

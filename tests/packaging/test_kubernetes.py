@@ -1,10 +1,11 @@
 """The manifests with the API server of Kubernetes, and the Corefile with CoreDNS.
 
-They are part of `./dev test platforms`. Nothing runs a pod here: test_container.py does that.
+They are part of `./dev test platforms`. Nothing runs a pod here: test_recipes.py does that.
 """
 
 import contextlib
 import os
+import re
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,7 +24,7 @@ from templates import fetched
 
 pytestmark = pytest.mark.timeout(1200)
 
-PAGE = "packaging/README.md"
+PAGES = ("docs/guide/run-in-containers.md", "docs/reference/kubernetes.md")
 TOKEN = "of-the-test"
 KUBECONFIG = f"""current-context: test
 contexts: [{{name: test, context: {{cluster: test, user: test}}}}]
@@ -34,7 +35,8 @@ users: [{{name: test, user: {{token: {TOKEN}}}}}]
 
 
 def block(first_words: str) -> str:
-    text, = (example.text for example in read_examples(PAGE, (package.CHECKOUT / PAGE).read_text())
+    text, = (example.text for page in PAGES
+             for example in read_examples(page, (package.CHECKOUT / page).read_text())
              if example.text.startswith(first_words))
     return text
 
@@ -84,8 +86,10 @@ def cluster() -> Iterator[Place]:
 
 def test_kubernetes_admits_the_manifests() -> None:
     with cluster() as place:
-        # The last command needs a pod that runs.
-        commands = block("kubectl create").splitlines()[:-1]
+        # There is no Docker here, and the commands behind `apply` need a pod that runs.
+        commands = [re.sub(r"docker run --rm \S+", "grapevine",
+                           block("kubectl create namespace grapevine")),
+                    block("kubectl apply").splitlines()[0]]
         done = place.attempt("\n".join([
             "kubectl label namespace default pod-security.kubernetes.io/enforce=restricted",
             """echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "one"}}' |

@@ -10,14 +10,13 @@ from pathlib import Path
 
 import pytest
 
-import image
 import package
 import roots
 from harness.agents import KEY
 from harness.claims import check
 from harness.daemons import BINARY
 from machines import Machine, booted, copy_libraries, copy_of
-from package import output_of
+from packaged import image_of
 
 pytestmark = pytest.mark.timeout(1200)
 
@@ -38,16 +37,6 @@ zpty -r shell said '*ran\[*\]*'
 said=${said##*ran\[}
 echo ${said%%\]*}
 """
-
-
-def image_of(deb: Path) -> Path:
-    """With the libraries of BINARY, which need not be the portable program."""
-    tree = deb.parent / "tree"
-    output_of("dpkg-deb", "--raw-extract", deb, tree)
-    (tree / "lib/x86_64-linux-gnu").mkdir(parents=True)
-    copy_libraries(BINARY, tree)
-    output_of("dpkg-deb", "-Znone", "--build", tree)
-    return image.make(tree.with_suffix(".deb"))
 
 
 class InstalledMachine:

@@ -143,6 +143,9 @@ ELSEWHERE_FROM = {
     "README.md": "## On real hosts",
     "docs/guide/first-host.md": "## Move the operator's key",
     "docs/tutorial/first-service.md": "## 1. Install the package",
+    # They need Docker and Kubernetes: tests/packaging/test_recipes.py.
+    "docs/guide/run-in-containers.md": "## Get the images",
+    "docs/reference/kubernetes.md": "# Services in Kubernetes",
 }
 
 

@@ -1,0 +1,307 @@
+"""The guide "Run it in containers", with real Docker and a real Kubernetes of three nodes.
+
+This is `./dev test kubernetes`. The tests share their machines, and those of the DaemonSet build
+on each other. recipes.py starts the same machines for a trial by hand.
+"""
+
+import json
+import re
+import shutil
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from chat_users import Users
+from cluster import NODES, ROLLOUT_SECONDS, Site, why_no_cluster
+from harness.claims import check, tell
+from harness.pages import read_examples
+from harness.waiting import eventually
+from recipes import CHECKOUT, blocks, site_with_images
+
+REASON = why_no_cluster()
+pytestmark = [pytest.mark.timeout(1800), pytest.mark.skipif(bool(REASON), reason=REASON)]
+
+FILES = "packaging/container"
+COMPOSE = f"docker compose --file {FILES}/chat/compose.yaml"
+SIDECAR, = blocks("Kubernetes: a sidecar")
+DAEMON_SET, CHAT_ON_NODES, AUTOSCALER, PROMETHEUS = blocks("Kubernetes: a DaemonSet")
+RESTRICT = "kubectl label namespace {} pod-security.kubernetes.io/{{enforce,warn}}=restricted"
+REFERENCE = "docs/reference/kubernetes.md"
+
+
+@pytest.fixture(scope="module")
+def site(deb: Path) -> Iterator[Site]:
+    with site_with_images(deb, 3) as started:
+        yield started
+
+
+def users_of(site: Site, namespace: str) -> Users:
+    site.wait_for_rollout(namespace, "deployment/chat")
+    address = site.run(f"kubectl -n {namespace} get service chat -o jsonpath={{.spec.clusterIP}}")
+    return Users(site, f"http://{address}:3000")
+
+
+def restart(site: Site, namespace: str, name: str) -> None:
+    site.run(f"kubectl -n {namespace} rollout restart {name}")
+    site.wait_for_rollout(namespace, name)
+
+
+def test_compose_runs_the_chat_with_one_command(site: Site) -> None:
+    command, = blocks("Compose")
+    check(len(command.splitlines()) == 1, "it is one command")
+    site.run(command)
+    grapevine = f"{COMPOSE} exec -T grapevine grapevine"
+    with Users(site, "http://localhost:3000", "http://localhost:3001") as users:
+        users.begin()
+        site.run(f"{grapevine} state put flags/new true; {COMPOSE} restart --no-deps grapevine")
+        users.wait_until_all_hear_each_other()
+        site.run(f"{COMPOSE} up --detach --no-deps --force-recreate grapevine")
+        users.check_nothing_lost("a restart and a replacement of the daemon")
+    check("<form>" in site.run("curl -sf http://localhost:3000"), "a browser gets the page")
+    check(site.run(f"{COMPOSE} exec -T web node -p 'process.getuid()'") == "1000",
+          "the application is an ordinary user")
+    site.run(f"{COMPOSE} down; {command}")
+    site.shows(f"{grapevine} state get flags/new", "true")
+    site.run(f"{COMPOSE} down --volumes")
+
+
+def test_a_program_outside_of_docker_uses_a_token(site: Site) -> None:
+    said = site.run(blocks("From outside Docker")[0] + """
+        trap 'docker rm --force grapevine' EXIT
+        cd examples/socket-io
+        node --input-type=module -e 'import { Client } from "grapevine-client";
+            const client = new Client();
+            await client.publish("news", "hello");
+            await client.close();'
+        docker exec grapevine grapevine subscribe news --from oldest --count 1
+        curl -s -w %{http_code} --oauth2-bearer $GRAPEVINE_TOKEN $GRAPEVINE_URL/v1/tokens
+        """)
+    check("hello" in said and "403" in said, "it may publish, and is no administrator", said)
+
+
+@pytest.fixture
+def sidecars(site: Site) -> Iterator[str]:
+    """The name of a namespace in which the guide's commands have run."""
+    yield start_sidecars(site)
+    site.run("kubectl delete namespace --selector recipe=sidecar")
+
+
+def start_sidecars(site: Site) -> str:
+    namespace = site.run("""echo '{"apiVersion": "v1", "kind": "Namespace", "metadata":
+        {"generateName": "shop-", "labels": {"recipe": "sidecar"}}}' |
+        kubectl create -f - -o jsonpath={.metadata.name}""")
+    site.run(f"""{RESTRICT.format(namespace)}
+        kubectl() {{ command kubectl -n {namespace} "$@"; }}\n{SIDECAR}""")
+    return namespace
+
+
+def test_sidecars_lose_nothing_in_a_deploy(site: Site, sidecars: str) -> None:
+    check(len(SIDECAR.replace("\\\n", "").splitlines()) == 2, "it is two commands")
+    grapevine = f"kubectl -n {sidecars} exec deployment/chat -c grapevine -- grapevine"
+    with users_of(site, sidecars) as users, users_of(site, start_sidecars(site)) as others:
+        users.begin()
+        others.begin()
+        site.run(f"{grapevine} state put flags/new true")
+        restart(site, sidecars, "deployment/chat")
+        users.check_nothing_lost("a deploy", ended_count=2)
+        others.check_nothing_lost("a deploy in another namespace")
+    site.shows(f"{grapevine} state get flags/new", "true")
+    said = site.attempt(f"{grapevine} status").stdout
+    check("All is well" in said, "a deploy is no problem", said)
+
+
+def test_sidecars_start_when_all_old_pods_have_ended(site: Site, sidecars: str) -> None:
+    kubectl = f"kubectl -n {sidecars}"
+    grapevine = f"{kubectl} exec deployment/chat -c grapevine -- grapevine"
+    with users_of(site, sidecars) as users:
+        users.begin()
+        site.run(f"{kubectl} delete pods --all")
+        users.begin()
+        site.run(f"{kubectl} scale deployment chat --replicas=1")
+        site.shows(f"{kubectl} get pods -o name | wc -l", "1")
+        site.run(f"{grapevine} state put flags/new true")
+        restart(site, sidecars, "deployment/chat")
+        site.shows(f"{kubectl} get pods -o name | wc -l", "1")
+        check(site.run(f"{grapevine} state get flags/new") == "true",
+              "the deploy of a single replica keeps its flags")
+        # DNS still has the address of this pod when the next one starts.
+        site.run(f"{kubectl} exec deployment/chat -c grapevine -- busybox nslookup -type=a "
+                 f"chat-seeds.{sidecars}.svc.cluster.local; {kubectl} delete pods --all")
+        users.begin(replica_count=1)
+    check(site.run(f"{kubectl} get pods -o jsonpath={{..restartCount}}") == "0 0",
+          "the successor of the only pod starts without a failed probe")
+
+
+def test_a_sidecar_with_another_key_stops_the_deploy(site: Site, sidecars: str) -> None:
+    kubectl = f"kubectl -n {sidecars}"
+    with users_of(site, sidecars) as users:
+        users.begin()
+        site.run(f"""{kubectl} delete secret chat
+            kubectl() {{ command {kubectl} "$@"; }}\n{SIDECAR}
+            kubectl rollout restart deployment/chat""")
+        site.shows(f"{kubectl} logs -l app.kubernetes.io/name=chat -c grapevine --tail=-1 | "
+                   "grep -o 'no other member' | uniq", "no other member")
+        site.shows(f"{kubectl} get pods | grep -c Init", "1")
+        users.check_nothing_lost("a deploy whose pod cannot join")
+
+
+def on_node(site: Site, node: str) -> str:
+    """The name of its daemon's pod."""
+    return eventually(lambda: site.run(
+        f"kubectl -n grapevine get pods -o name --field-selector spec.nodeName={node}"), node)
+
+
+def ask(site: Site, arguments: str) -> str:
+    """The output of a command on node1, whatever its exit code."""
+    return site.attempt(f"kubectl -n grapevine exec {on_node(site, 'node1')} -c grapevine -- "
+                        f"grapevine {arguments}").stdout
+
+
+def wait_for_daemons(site: Site, count: int = 3) -> None:
+    site.wait_for_rollout("grapevine", "daemonset/grapevine")
+    eventually(lambda: ask(site, "members").count("alive") == count, site.describe, ROLLOUT_SECONDS)
+
+
+@pytest.fixture(scope="module")
+def daemon_set(site: Site) -> None:
+    site.run(DAEMON_SET)
+    wait_for_daemons(site)
+
+
+def start_chat(site: Site, namespace: str) -> Users:
+    create, apply = CHAT_ON_NODES.replace("staging", namespace).splitlines()
+    site.run(f"{create}\n{RESTRICT.format(namespace)}\n{apply}")
+    return users_of(site, namespace)
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_the_daemon_set_loses_nothing_in_a_deploy_and_an_update(site: Site) -> None:
+    with start_chat(site, "production") as users, start_chat(site, "staging") as others:
+        users.begin()
+        others.begin()
+        nodes = site.run("kubectl -n production get pods -o jsonpath={..nodeName}").split()
+        check(len(set(nodes)) == 2, "the replicas use two daemons", nodes)
+        restart(site, "production", "deployment/chat")
+        restart(site, "grapevine", "daemonset/grapevine")
+        users.check_nothing_lost("a deploy and a rolling update of the daemons", ended_count=2)
+        others.check_nothing_lost("the same in a second namespace")
+    site.run("kubectl delete namespace production staging; kubectl delete pv grapevine-staging")
+    with start_chat(site, "staging") as users:
+        users.begin()
+    site.run("kubectl delete namespace staging; kubectl delete pv grapevine-{staging,production}")
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_a_pod_registers_and_coredns_finds_it(site: Site) -> None:
+    commands, forward = (example.text for example in
+                         read_examples(REFERENCE, (CHECKOUT / REFERENCE).read_text()))
+    site.run(commands)
+    address = site.run("kubectl -n grapevine get service grapevine-dns -o jsonpath={..clusterIP}")
+    corefile = site.run("kubectl -n kube-system get configmap coredns -o jsonpath={.data.Corefile}")
+    patch = json.dumps({"data": {"Corefile": f"{corefile}\n{forward.replace('ADDRESS', address)}"}})
+    site.run(f"kubectl -n kube-system patch configmap coredns --patch '{patch}'")
+    restart(site, "kube-system", "deployment/coredns")
+    site.shows("kubectl exec web -c web -- busybox nslookup -type=a web.service.grapevine.internal "
+               "| grep -o '10\\.244\\..*'", site.run("kubectl get pod web -o jsonpath={..podIP}"))
+    site.run("kubectl delete pod web")
+
+
+def keep_daemon_from(site: Site, node: str) -> None:
+    """The DaemonSet stops the daemon there, and replaces no other one."""
+    site.run(f"""kubectl label nodes --all daemon=yes --overwrite; kubectl label node {node} daemon-
+        kubectl -n grapevine patch daemonset grapevine --patch '{{"spec": {{
+            "updateStrategy": {{"type": "OnDelete", "rollingUpdate": null}},
+            "template": {{"spec": {{"nodeSelector": {{"daemon": "yes"}}}}}}}}}}'""")
+    site.shows("kubectl -n grapevine get pods -o name | wc -l", str(len(site.nodes) - 1))
+
+
+def allow_daemons(site: Site) -> None:
+    site.run("""kubectl -n grapevine patch daemonset grapevine --patch '{"spec": {
+        "updateStrategy": {"type": "RollingUpdate"}, "template": {"spec": {"nodeSelector": null}}}}'
+        """)
+    wait_for_daemons(site, len(site.nodes))
+
+
+def start_chat_on(site: Site, node: str) -> None:
+    edits = f"s/replicas: 2/replicas: 1/; s/^      containers:/      nodeName: {node}\\n&/"
+    site.run(f"sed '{edits}' {FILES}/chat/with-daemonset.yaml | kubectl apply -f -")
+    site.wait_for_rollout("default", "deployment/chat")
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_a_daemon_that_stays_away_is_noticed_and_returns_to_a_full_node(site: Site) -> None:
+    is_ready = "kubectl get pods -l app.kubernetes.io/name=chat -o jsonpath={..ready}"
+    start_chat_on(site, "node3")
+    keep_daemon_from(site, "node3")
+    site.shows(is_ready, "false")
+    eventually(lambda: "node3" in ask(site, "status"), lambda: ask(site, "status"), ROLLOUT_SECONDS)
+    tell("the chat's pod is not ready, and the status names its node")
+    processors = site.run("kubectl get node node3 -o jsonpath={.status.allocatable.cpu}")
+    filler = {"spec": {"nodeName": "node3", "containers": [{
+        "name": "filler", "image": "localhost/pause:1",
+        "resources": {"requests": {"cpu": processors}}}]}}
+    site.run(f"""kubectl run filler --image=localhost/pause:1 --overrides='{json.dumps(filler)}'
+        kubectl wait --for=condition=Ready pod/filler --timeout=4m""")
+    allow_daemons(site)
+    site.shows("kubectl get pod filler --ignore-not-found -o name | wc -l", "0")
+    site.shows(is_ready, "true")
+    site.run("kubectl delete deployment chat")
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_prometheus_scrapes_the_patched_daemons(site: Site) -> None:
+    # An upgrade applies the file again, and must keep the patch.
+    site.run(f"{PROMETHEUS}\n{DAEMON_SET.splitlines()[-1]}")
+    wait_for_daemons(site)
+    program = shutil.which("prometheus")
+    assert program, "install the package prometheus"
+    site.import_image("localhost/prometheus:1", Path(program), 'ENTRYPOINT ["prometheus"]')
+    site.load_image("localhost/prometheus:1", "node2")
+    patch = (CHECKOUT / FILES / "patches/prometheus.yaml").read_text()
+    job = re.findall(r"^#(   .*\n)", patch, re.M)
+    (site.clone / "prometheus.yml").write_text(textwrap.dedent("".join(job)))
+    pod = {"spec": {"nodeName": "node2", "containers": [{
+        "name": "prometheus", "image": "localhost/prometheus:1",
+        "args": ["--config.file=/etc/prometheus/grapevine/prometheus.yml"],
+        "volumeMounts": [{"name": "files", "mountPath": "/etc/prometheus/grapevine"}]}],
+        "volumes": [{"name": "files", "secret": {"secretName": "prometheus"}}]}}
+    site.run(f"""kubectl create secret generic prometheus --from-file=prometheus.yml \
+            --from-literal=token=$(kubectl -n grapevine get secret grapevine-metrics \
+                -o jsonpath={{.data.token}} | base64 -d)
+        kubectl run prometheus --image=localhost/prometheus:1 --overrides='{json.dumps(pod)}'""")
+    site.shows("curl -s $(kubectl get pod prometheus -o jsonpath={..podIP}):9090/api/v1/query "
+               "-d 'query=sum(grapevine_ready)' | jq -r '.data.result[0].value[1]'", "3")
+    code = site.run(f"curl -so /dev/null -w %{{http_code}} 192.0.2.{NODES['node1']}:9470/metrics")
+    check(code == "401", "Prometheus scrapes three daemons, and others need a token", code)
+    site.run("kubectl delete pod prometheus")
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_a_new_node_with_an_old_key_is_not_ready(site: Site) -> None:
+    key = ask(site, "keys generate --id 2").strip()
+    site.run(f"kubectl -n grapevine exec {on_node(site, 'node1')} -c grapevine -- "
+             f"grapevine keys rotate --key {key} --wait")
+    site.add_nodes("node4")
+    pod = on_node(site, "node4")
+    site.shows(f"kubectl -n grapevine exec {pod} -c grapevine -- grapevine info --json | "
+               "jq '[.conditions[].name] | contains([\"alone\", \"never_joined\"])'", "true")
+    site.shows("kubectl -n grapevine get daemonset grapevine -o jsonpath={..numberReady}", "3")
+    patch = json.dumps({"stringData": {"keys": key}})
+    site.run(f"""kubectl -n grapevine patch secret grapevine --patch '{patch}'
+        kubectl -n grapevine delete {pod}""")
+    wait_for_daemons(site, 4)
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_a_node_that_an_autoscaler_removes_is_no_problem(site: Site) -> None:
+    if "node4" not in site.nodes:
+        site.add_nodes("node4")
+    site.run(AUTOSCALER)
+    wait_for_daemons(site, 4)
+    start_chat_on(site, "node4")
+    site.nodes.pop("node4").close()
+    site.run("kubectl delete node node4")
+    eventually(lambda: re.search("node4.*dead", ask(site, "members")), "it is known to be dead")
+    eventually(lambda: "All is well" in ask(site, "status"), lambda: ask(site, "status"))
