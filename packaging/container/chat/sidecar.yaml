@@ -48,6 +48,8 @@ spec:
             - {name: GRAPEVINE_OVERLAY_NAME, value: chat}
             - {name: GRAPEVINE_OVERLAY_SEEDS, value: chat-seeds}
             - {name: GRAPEVINE_EPHEMERAL, value: "on"}
+            # The daemon makes a private folder, because all users may write to an emptyDir.
+            - {name: GRAPEVINE_STATE, value: /var/lib/grapevine/state}
           # The application starts when the daemon has joined the ready pods, if there are any.
           # The probes are commands, because the API listens only on the pod's loopback.
           startupProbe:
