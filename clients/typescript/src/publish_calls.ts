@@ -15,7 +15,7 @@ import { Unavailable } from "./errors.js";
 import type { Session } from "./session.js";
 import type { Data } from "./values.js";
 import { abortable, Condition, type Limits, msUntil, runAt } from "./waiting.js";
-import { encoder, eventBody } from "./wire.js";
+import { encodeBriefly, encoder, eventBody } from "./wire.js";
 
 const ANSWER_MS = 2000; // A daemon that works answers within this time.
 const TOO_LATE = "the time was over before the request could be sent";
@@ -42,7 +42,7 @@ export class PublishCalls {
     const result = new Promise<string>((resolve, reject) => {
       // The caller may change its arrays while the call waits.
       const payload =
-        typeof data === "string" ? encoder.encode(data) : Uint8Array.from(checkBytes(data));
+        typeof data === "string" ? encodeBriefly(data) : Uint8Array.from(checkBytes(data));
       const { deadline } = this.session.http.limits();
       const call: Call = {
         topic,

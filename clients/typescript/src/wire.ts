@@ -42,6 +42,14 @@ export type WireItem = { subscription?: string; cursor?: string; cause?: string 
 export const encoder = new TextEncoder();
 export const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
+// A bundler would add a slow copy of `Buffer` to a page if the name stood alone.
+const NodeBuffer = globalThis.Buffer as typeof Buffer | undefined;
+
+/** For bytes that the application does not get: in Node they share their memory with others. */
+export function encodeBriefly(text: string): Uint8Array {
+  return NodeBuffer ? NodeBuffer.from(text) : encoder.encode(text);
+}
+
 export function joinBytes(pieces: Uint8Array[]): Uint8Array {
   if (pieces.length === 1) return pieces[0]!;
   const whole = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
@@ -56,7 +64,9 @@ export function joinBytes(pieces: Uint8Array[]): Uint8Array {
 export function toBase64(data: Data): string {
   if (typeof data !== "string" && !ArrayBuffer.isView(data) && !isEmpty(data))
     throw wrongData(data);
-  const bytes = typeof data === "string" ? encoder.encode(data) : checkBytes(data);
+  const bytes = typeof data === "string" ? encodeBriefly(data) : checkBytes(data);
+  if (NodeBuffer)
+    return NodeBuffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
   let letters = "";
   // In pieces, because a call takes a limited number of arguments.
   for (let at = 0; at < bytes.length; at += 8192) {
