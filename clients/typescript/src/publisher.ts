@@ -101,8 +101,7 @@ export class Publisher extends Closable {
   }
 
   async #sendAll(): Promise<void> {
-    // Between two turns Node reads its sockets, and drops idle ones that the daemon has closed.
-    await nextTurn().then(nextTurn);
+    await nextTurn(); // The events of this turn share a batch.
     for (let batch; (batch = this.#buffer.shift()); ) {
       this.#bufferBytes -= batch.size;
       this.#changed.notify();
