@@ -1,6 +1,6 @@
 // The platform of browsers.
 import { Unavailable } from "./errors.js";
-import type { Platform } from "./platform.js";
+import type { PieceHandler, Platform } from "./platform.js";
 import type { Options } from "./values.js";
 
 export function browserPlatform(options: Options): Platform {
@@ -14,20 +14,20 @@ export function browserPlatform(options: Options): Platform {
       });
       return { url, token, overlay: options.overlay };
     },
-    async send({ url }, path, request) {
-      const response = await fetch(url + path, request as RequestInit);
+    async send({ url }, path, { abort, ...request }) {
+      const response = await fetch(url + path, { ...request, signal: abort.signal } as RequestInit);
       const header = (name: string) => response.headers.get(name) ?? "";
-      return { status: response.status, header, body: piecesOf(response) };
+      return { status: response.status, header, read: (onPiece) => read(response, onPiece) };
     },
     closeIdle() {}, // The browser manages its connections.
   };
 }
 
-async function* piecesOf(response: Response): AsyncIterable<Uint8Array> {
+async function read(response: Response, onPiece: PieceHandler): Promise<void> {
   const reader = response.body?.getReader();
   while (reader) {
     const { done, value } = await reader.read();
     if (done) return;
-    yield value;
+    await onPiece(value);
   }
 }

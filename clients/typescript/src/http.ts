@@ -7,10 +7,19 @@ import {
   type Endpoint,
   type Incoming,
   type ListStore,
+  type Outgoing,
   type Platform,
 } from "./platform.js";
 import type { Options } from "./values.js";
-import { abortable, type Limits, msUntil, pauseMs, runAt, sleep } from "./waiting.js";
+import {
+  abortable,
+  LazyAbortController,
+  type Limits,
+  msUntil,
+  pauseMs,
+  runAt,
+  sleep,
+} from "./waiting.js";
 import { decoder, joinBytes } from "./wire.js";
 
 /** `extraMs` is the time that the daemon may take on purpose. */
@@ -97,10 +106,10 @@ export class Http {
     { deadline, extraMs = 0, signal }: RequestLimits = this.limits(),
   ): Promise<T> {
     signal?.throwIfAborted();
-    const abort = new AbortController();
+    const abort = new LazyAbortController();
+    const answer = this.open(method, path, body, abort).then(contentOf);
     const cancel = runAt(deadline + extraMs, () => abort.abort(new Error("timed out")));
     try {
-      const answer = this.open(method, path, body, abort.signal).then(contentOf);
       return (await abortable(answer, signal)) as T;
     } catch (error) {
       if (signal?.aborted) abort.abort(signal.reason);
@@ -114,22 +123,19 @@ export class Http {
     method: string,
     path: string,
     content: unknown,
-    signal: AbortSignal,
+    abort: Outgoing["abort"],
   ): Promise<Incoming> {
     if (this.isClosed) throw new Closed("the client is closed");
     const isRelative = !path.startsWith("/");
-    const [platform, to] = await abortable(this.#find(isRelative, signal), signal).catch(
-      (error) => {
-        if (!signal.aborted) throw error;
-        throw new Unavailable(`cannot reach the daemon: ${toError(error).message}`);
-      },
-    );
+    const known = this.#known(isRelative);
+    const [platform, to] = known ?? (await this.#findUntil(isRelative, abort.signal));
+    if (!known) abort.signal.throwIfAborted();
     if (isRelative) path = this.#belowOverlay(path);
     const headers = headersWith(to.token);
     const isBatch = content instanceof OutgoingBatch;
     const body = isBatch ? content.bytes : JSON.stringify(content);
     if (body) headers["content-type"] = isBatch ? "application/octet-stream" : "application/json";
-    const request = { method, headers, body, signal };
+    const request = { method, headers, body, abort };
     const response = await platform.send(to, path, request).catch(noAnswer);
     const { status } = response;
     if (status < 300) return response;
@@ -137,6 +143,18 @@ export class Http {
     const seconds = (status === 429 && Number(response.header("retry-after"))) || 0;
     const refused = new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
     throw status === 504 ? new UnknownOutcome(refused.message) : refused;
+  }
+
+  #known(needsOverlay: boolean): [Platform, Endpoint] | undefined {
+    if (!this.#platform || !this.#endpoint || (needsOverlay && !this.#overlay)) return undefined;
+    return [this.#platform, this.#endpoint];
+  }
+
+  #findUntil(needsOverlay: boolean, signal: AbortSignal): Promise<[Platform, Endpoint]> {
+    return abortable(this.#find(needsOverlay, signal), signal).catch((error) => {
+      if (!signal.aborted) throw error;
+      throw new Unavailable(`cannot reach the daemon: ${toError(error).message}`);
+    });
   }
 
   async #find(needsOverlay: boolean, signal: AbortSignal): Promise<[Platform, Endpoint]> {
@@ -207,7 +225,7 @@ export function noAnswer(error: unknown): never {
 async function contentOf(response: Incoming): Promise<unknown> {
   try {
     const pieces: Uint8Array[] = [];
-    for await (const piece of response.body) pieces.push(piece);
+    await response.read((piece) => void pieces.push(piece));
     const text = decoder.decode(joinBytes(pieces));
     return response.header("content-type").includes("json") ? JSON.parse(text) : text || undefined;
   } catch (error) {

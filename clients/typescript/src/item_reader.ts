@@ -38,6 +38,7 @@ export class ItemReader {
   }
 
   #complete(last: Uint8Array): Uint8Array {
+    if (!this.#begunBytes) return last;
     const whole = joinBytes([...this.#begun, last]);
     this.#begun = [];
     this.#begunBytes = 0;

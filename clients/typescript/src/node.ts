@@ -10,18 +10,21 @@ import { toError, Unavailable } from "./errors.js";
 import { sendAtCleanExit } from "./node_exit.js";
 import { findListFolder, ListFolder } from "./node_lists.js";
 import { checkListeners, checkListenersSync, ownerOfToken, type Peer } from "./node_owner.js";
+import { incomingOf } from "./node_response.js";
+import { IDLE_CONNECTIONS_MAX, IDLE_MS_MAX, UnixConnections } from "./node_unix.js";
 import {
   checkUrl,
   type Endpoint,
   type Incoming,
   type Outgoing,
   type Platform,
+  unanswered,
+  type Written,
 } from "./platform.js";
 import type { Options } from "./values.js";
 
 const SYSTEM_SOCKET = "/run/grapevine/api.sock";
-// The daemon closes an idle connection after 60 seconds.
-const KEEP = { keepAlive: true, maxFreeSockets: 8, timeout: 30_000 };
+const KEEP = { keepAlive: true, maxFreeSockets: IDLE_CONNECTIONS_MAX, timeout: IDLE_MS_MAX };
 
 export function nodePlatform(options: Options): Platform {
   // Who names a state folder means that daemon, whatever the environment says.
@@ -30,6 +33,7 @@ export function nodePlatform(options: Options): Platform {
   const plain = new http.Agent(KEEP);
   const trusted = ca ? readFileSync(ca, "utf8") : undefined;
   const secure = new https.Agent({ ...KEEP, ca: trusted });
+  const unix = new UnixConnections();
   const url = options.url || env.GRAPEVINE_URL;
   checkUrl(url);
   const listFolder = findListFolder();
@@ -47,6 +51,7 @@ export function nodePlatform(options: Options): Platform {
       return { ...(await findLocal(state, access)), overlay };
     },
     send: (to, path, request) =>
+      unix.send(to.url, path, request) ??
       send(to.url.startsWith("https:") ? secure : plain, to.url, path, request, async (peer) => {
         if (to.owner !== undefined) await checkListeners((lastPeer = peer), to.owner);
       }),
@@ -58,6 +63,7 @@ export function nodePlatform(options: Options): Platform {
         }),
       ),
     closeIdle() {
+      unix.closeIdle();
       for (const agent of [plain, secure]) {
         for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
       }
@@ -112,22 +118,23 @@ function send(
 ): Promise<Incoming> {
   const target = targetOf(url, path);
   const isSecure = target.protocol === "https:";
-  const { method, body = "", signal } = request;
+  const { method, body = "" } = request;
+  const { signal } = request.abort;
   const headers = { ...request.headers, "content-length": Buffer.byteLength(body) };
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const sent = (isSecure ? https : http).request({ ...target, method, headers, agent });
     signal.onabort = () => sent.destroy(toError(signal.reason));
-    let hasBegun = false;
-    let isWritten = false;
+    let written: Written = "nothing";
     // Node writes nothing before this, not even the headers with the token.
     const write = () => {
       if (sent.destroyed) return;
-      hasBegun = true;
+      written = "some";
       // `end(body)` would add an empty write, which can fail after the whole request has arrived.
       sent.write(body, (error) => {
-        isWritten = !error;
-        if (isWritten) sent.end();
+        if (error) return;
+        written = "all";
+        sent.end();
       });
     };
     sent.on("socket", (socket) => {
@@ -143,14 +150,7 @@ function send(
         );
       });
     });
-    sent.on("error", ({ message }) => {
-      // With TLS or after an abort, the error can precede the callback of a complete write.
-      const wasSent = isWritten || (hasBegun && (isSecure || signal.aborted));
-      reject(new Unavailable(`no answer from the daemon at ${url}: ${message}`, wasSent));
-    });
-    sent.on("response", (response) => {
-      const header = (name: string) => String(response.headers[name] ?? "");
-      resolve({ status: response.statusCode ?? 0, header, body: response });
-    });
+    sent.on("error", (error) => reject(unanswered(url, error, written, signal)));
+    sent.on("response", (response) => resolve(incomingOf(response)));
   });
 }

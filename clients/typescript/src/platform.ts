@@ -1,4 +1,6 @@
 // What differs between Node and browsers: finding the daemon, sending a request, saving lists.
+import { Unavailable } from "./errors.js";
+import type { LazyAbortController } from "./waiting.js";
 
 /** `owner` is the user of the daemon, if the token is from its state folder. */
 export type Endpoint = { url: string; token?: string; owner?: number; overlay?: string };
@@ -6,15 +8,19 @@ export type Outgoing = {
   method: string;
   headers: Record<string, string>;
   body?: string | Uint8Array;
-  signal: AbortSignal;
+  /** A stream has an AbortController. */
+  abort: LazyAbortController | AbortController;
 };
+export type Written = "nothing" | "some" | "all";
+export type PieceHandler = (piece: Uint8Array) => Promise<void> | void;
 
 export type Deletion = { to: Endpoint; path: string; headers: Record<string, string> };
 
 export interface Incoming {
   status: number;
   header(name: string): string;
-  body: AsyncIterable<Uint8Array>;
+  /** Passes on each piece of the body, and waits for the promise that `onPiece` may return. */
+  read(onPiece: PieceHandler): Promise<void>;
 }
 
 /** Keeps the lists of one configuration for other clients. All functions can throw. */
@@ -48,6 +54,19 @@ export interface Platform {
   closeIdle(): void;
   /** Sends these if the process exits without a failure. Returns a function that undoes it. */
   deleteAtCleanExit?(source: () => Deletion[]): () => void;
+}
+
+/** The error of a request without a response, which says whether the daemon may have got it. */
+export function unanswered(
+  url: string,
+  cause: Error,
+  written: Written,
+  signal: AbortSignal,
+): Error {
+  // With TLS or after an abort, the error can precede the callback of a complete write.
+  const isInDoubt = written === "some" && (url.startsWith("https:") || signal.aborted);
+  const message = `no answer from the daemon at ${url}: ${cause.message}`;
+  return new Unavailable(message, written === "all" || isInDoubt);
 }
 
 export function checkUrl(url: string | undefined): void {

@@ -3,6 +3,7 @@ import { Closable, signalOfClose } from "./closable.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
 import { type Http, noAnswer } from "./http.js";
 import { ItemReader } from "./item_reader.js";
+import type { Incoming } from "./platform.js";
 import type { Abortable } from "./values.js";
 import {
   abortable,
@@ -17,6 +18,7 @@ import type { WireItem } from "./wire.js";
 
 const HEARTBEAT_MS = 15_000; // Of a daemon that does not state its own.
 const SILENCE_MS_MAX = 3 * HEARTBEAT_MS;
+const RENEWAL_MS = 100; // A new timer for each piece of the stream would delay its items.
 const FIRST_ATTEMPT_MS = 2000; // A daemon that hangs must not hold up the start of an application.
 
 /** What a session carries. */
@@ -302,15 +304,21 @@ export class Session {
     for (let failures = 0; !this.http.isClosed; failures++) {
       const abort = (this.#abort = new AbortController());
       let timer: ReturnType<typeof setTimeout> | undefined;
+      let renewedAt = -Infinity;
       const allow = (ms: number) => {
         clearTimeout(timer);
         timer = setTimeout(() => abort.abort(new Error("the daemon is silent")), ms);
       };
+      const heard = (now: number) => {
+        if (now - renewedAt < RENEWAL_MS) return;
+        renewedAt = now;
+        allow(SILENCE_MS_MAX + RENEWAL_MS);
+      };
       try {
         allow(this.http.timeoutMs);
         this.http.reset();
-        const { body } = await this.http.open("POST", "sessions", undefined, abort.signal);
-        await this.#read(body, () => allow(SILENCE_MS_MAX)).catch(noAnswer);
+        const stream = await this.http.open("POST", "sessions", undefined, abort);
+        await this.#read(stream, heard).catch(noAnswer);
       } catch (error) {
         if (this.#isReady) failures = 0;
         this.#drop(error);
@@ -320,29 +328,34 @@ export class Session {
     }
   }
 
-  async #read(pieces: AsyncIterable<Uint8Array>, heard: () => void): Promise<never> {
+  async #read(stream: Incoming, heard: (now: number) => void): Promise<never> {
     const reader = new ItemReader();
-    for await (const piece of pieces) {
-      heard();
+    await stream.read((piece) => {
       const wasSilent = this.isSilent;
-      this.#heardAt = performance.now();
+      heard((this.#heardAt = performance.now()));
       if (wasSilent) for (const part of this.#parts.values()) part.silenceEnded?.();
-      for (const item of reader.read(piece)) {
-        if (item.type === "session") {
-          this.#hasBatches = item.has_batches ?? false;
-          this.#heartbeatMs = item.heartbeat_ms ?? HEARTBEAT_MS;
-          await this.#inOrder(() => this.#restore(item.id));
-        }
-        if (item.type === "ended") {
-          throw new Unavailable(`the daemon has ended the stream: ${item.reason}`);
-        }
-        const part = this.#parts.get(item.subscription ?? "");
-        if (!part || part.error) continue;
-        part.take(item);
-        part.changed.notify();
-      }
-    }
+      return this.#deliver(reader.read(piece));
+    });
     throw new Unavailable("the connection to the daemon was lost");
+  }
+
+  /** Returns a promise if further items must wait until the parts are restored. */
+  #deliver(items: Iterator<WireItem, void>): Promise<void> | void {
+    for (let item; (item = items.next().value); ) {
+      if (item.type === "session") {
+        const { id } = item;
+        this.#hasBatches = item.has_batches ?? false;
+        this.#heartbeatMs = item.heartbeat_ms ?? HEARTBEAT_MS;
+        return this.#inOrder(() => this.#restore(id)).then(() => this.#deliver(items));
+      }
+      if (item.type === "ended") {
+        throw new Unavailable(`the daemon has ended the stream: ${item.reason}`);
+      }
+      const part = this.#parts.get(item.subscription ?? "");
+      if (!part || part.error) continue;
+      part.take(item);
+      part.changed.notify();
+    }
   }
 
   async #restore(id: string): Promise<void> {

@@ -3,6 +3,22 @@ const TIMER_MS_MAX = 2 ** 31 - 1; // A longer timer fires at once.
 /** What ends a call. Each deadline is a value of `performance.now()`. */
 export type Limits = { deadline: number; signal?: AbortSignal };
 
+/** Makes its signal only on demand, because that costs a good part of a short request. */
+export class LazyAbortController {
+  /** A listener that needs no signal. */
+  onAbort?: () => void;
+  #controller?: AbortController;
+
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal;
+  }
+
+  abort(reason: unknown): void {
+    (this.#controller ??= new AbortController()).abort(reason);
+    this.onAbort?.();
+  }
+}
+
 export function msUntil(deadline: number): number {
   return Math.max(0, deadline - performance.now());
 }
