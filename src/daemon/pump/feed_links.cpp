@@ -56,7 +56,16 @@ void FeedLinks::start(FeedLink link, runtime::PskStream stream) {
 void FeedLinks::send(protocol::SendOnLink message) {
     const auto found = connections_.find(message.link);
     if (found == connections_.end() || !found->second.stream) return;
+    // A program that publishes one small event after the other would wake a thread here and on each
+    // receiver for every event, which takes longer than its request. Such events share a frame, as
+    // they share a datagram. An event after a pause leaves at once.
+    constexpr Duration kBurstGap = std::chrono::microseconds(150);
+    constexpr Duration kBurstGather = std::chrono::microseconds(500);
+    const Instant now = pump_.loop.now();
+    const bool is_small = message.size() <= kFragmentBytesMax;
     found->second.queue.push_back(std::move(message));
+    if (is_small && gather_timer_.is_armed()) return;
+    if (is_small && now < flushed_at_ + kBurstGap) return gather_timer_.arm(now + kBurstGather);
     // In a later turn, so that a publisher gets its response first and prepares its next batch
     // while we encrypt this one.
     if (!std::exchange(is_flush_posted_, true))
@@ -70,6 +79,8 @@ void FeedLinks::close(FeedLink link) {
 
 void FeedLinks::flush() {
     is_flush_posted_ = false;
+    flushed_at_ = pump_.loop.now();
+    gather_timer_.cancel();
     for (auto& [link, connection] : connections_) write(connection);
 }
 

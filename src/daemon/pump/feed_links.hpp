@@ -51,6 +51,8 @@ private:
     const PumpContext& pump_;
     std::map<protocol::FeedLink, Connection> connections_;
     bool is_flush_posted_ = false;
+    Instant flushed_at_{};
+    runtime::Timer gather_timer_{pump_.loop, [this] { flush(); }};
     Bytes frame_;  ///< A buffer for `write`, which keeps its capacity while there are connections.
     Instant next_log_at_{};
     /// When datagrams last won against a feed of each member. At most kFeedPeersMax.
