@@ -84,6 +84,7 @@ step_lint() {
         run_logged xargs -0 shellcheck -x
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
+    run_logged mypy bench/plain_callers/caller.py
     run_logged mypy --ignore-missing-imports bench/peers/sidebyside bench/throughput/libraries
     run_logged mypy tests/alerts tests/calls tests/consul tests/containers tests/endurance
     run_logged mypy examples/gossip examples/presence

@@ -20,7 +20,8 @@ task_missing() {
 
 # with_scripts TOOL OPTION...: for the JavaScript of the frameworks' tests and benchmark.
 with_scripts() (
-    cd ../.. && "$LIBRARY/node_modules/.bin/$1" "${@:2}" tests/frameworks/programs/*.js bench/*.js
+    cd ../.. && "$LIBRARY/node_modules/.bin/$1" "${@:2}" tests/frameworks/programs/*.js \
+        bench/*.js bench/plain_callers/*.js
 )
 
 task_format() {
