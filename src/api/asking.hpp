@@ -66,6 +66,8 @@ Answering<Then> answer(CallPointer call, Then then = {}) {
 [[nodiscard]] control::Registrar registrar_of(const Call& call);
 /// What the caller may remove or silence in the overlay of the path.
 [[nodiscard]] control::Remit remit_of(Service& service, const Call& call);
+/// The caller, as one who keeps a stream open.
+[[nodiscard]] control::ClientProgram program_of(const Call& call);
 /// The caller, as one who reads services; see reading.hpp.
 [[nodiscard]] std::optional<std::string> reader_of(const Call& call);
 

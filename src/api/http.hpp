@@ -42,6 +42,7 @@ struct Request {
     bool is_tls = false;
     std::optional<LocalPeer> local_peer{};  ///< Only over the Unix socket.
     std::string peer_address{};             ///< Without a port; empty over the Unix socket.
+    std::uint16_t peer_port = 0;
 };
 
 struct Response {

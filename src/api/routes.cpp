@@ -113,6 +113,7 @@ std::span<const Route> routes() {
         add("members", member_routes());
         add("records", record_routes());
         add("events", event_routes());
+        add("events", client_routes());
         add("state", state_routes());
         add("services", service_routes());
         add("services", local_service_routes());

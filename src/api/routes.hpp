@@ -158,6 +158,7 @@ Routes member_routes();
 Routes record_routes();
 Routes event_routes();
 Route batch_route();
+Routes client_routes();
 Routes state_routes();
 Routes service_routes();
 Routes local_service_routes();

@@ -116,6 +116,8 @@ const std::vector<Example> kExamples = {
     {"followAggregate", "/v1/overlays/a/aggregates/load/follow", ""},
     {"getKeys", "/v1/overlays/a/keys", ""},
     {"rotateKeys", "/v1/overlays/a/keys/rotate", R"({"without":["beta"]})"},
+    {"listClients", "/v1/overlays/a/clients", ""},
+    {"getStateHistory", "/v1/overlays/a/state/color/history", ""},
     {"listWipes", "/v1/overlays/a/wipes", ""},
     {"wipe", "/v1/overlays/a/wipes", R"({"part":"records","operator_key":"S"})"},
     {"getAdmission", "/v1/overlays/a/admission", ""},

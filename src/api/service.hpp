@@ -90,6 +90,7 @@ public:
     void advance(Instant now);
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] std::size_t stream_count() const;
+    [[nodiscard]] const std::vector<std::shared_ptr<Stream>>& streams() const { return streams_; }
 
     /// For a session, or a connection that holds an instance.
     [[nodiscard]] control::ServiceOwner new_owner() { return ++last_owner_; }

@@ -256,6 +256,7 @@ void EventLog::release(Entry entry) {
             events_whole_from_ = std::max(events_whole_from_, entry.end());
     }
     if (event == nullptr) return;
+    if (losses_.may_be_unread(entry.end())) losses_.on_dropped(now(), entry.offset, *event);
     const auto share = publisher_bytes_.find(event->publisher);
     share->second -= entry.cost;
     if (share->second == 0) publisher_bytes_.erase(share);
@@ -338,6 +339,14 @@ void EventLog::read_into(Page& page, std::uint64_t offset, const Filter& filter,
     page.next = std::clamp<std::uint64_t>(offset, 1, next_);
     PageFiller filler(page, filter, items_max, bytes_max);
     if (filler.take_all(protected_) && filler.take_all(items_)) filler.miss_until(next_);
+}
+
+std::optional<Instant> EventLog::appended_at(std::uint64_t offset) const {
+    for (const SlidingQueue<Entry>* entries : {&protected_, &items_}) {
+        const auto found = std::ranges::upper_bound(*entries, offset, {}, &Entry::end);
+        if (found != entries->end()) return found->appended_at;
+    }
+    return std::nullopt;
 }
 
 std::shared_ptr<void> EventLog::on_append(std::function<void()> wake) {

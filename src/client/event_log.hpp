@@ -15,6 +15,7 @@
 #include "base/containers/sliding_queue.hpp"
 #include "base/time.hpp"
 #include "client/stream_tails.hpp"
+#include "client/subscriber_losses.hpp"
 #include "control/control.hpp"
 
 namespace grapevine::client {
@@ -85,6 +86,10 @@ public:
     void note_overrun(std::uint64_t count) override { overrun_count_ += count; }
     /// The items that subscribers have missed because they read too slowly.
     [[nodiscard]] std::uint64_t overrun_count() const { return overrun_count_; }
+    void watch(const std::shared_ptr<control::Backlog>& backlog) override { losses_.watch(backlog); }
+    /// Its times are those of `now`.
+    [[nodiscard]] SubscriberLosses& losses() { return losses_; }
+    [[nodiscard]] std::optional<Instant> appended_at(std::uint64_t offset) const override;
     /// `wake` may read, append, and create or destroy handles.
     [[nodiscard]] std::shared_ptr<void> on_append(std::function<void()> wake) override;
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
@@ -153,6 +158,7 @@ private:
     std::map<std::string, std::size_t> publisher_bytes_;  ///< Of the events in both queues.
     std::vector<Item> spare_;  ///< Dropped events that no reader holds: kSpareEventsMax.
     StreamTails tails_;
+    SubscriberLosses losses_;
     std::uint64_t events_whole_from_ = 1;
     std::uint64_t overrun_count_ = 0;
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;

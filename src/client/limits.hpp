@@ -19,6 +19,10 @@ inline constexpr std::size_t kQueryServersMax = 128;
 /// At the limit: the quarter that has been idle for longest is forgotten; their events may be
 /// repeated after a restart.
 inline constexpr std::size_t kCursorStreamsMax = 4096;
+/// Patterns of topics in the warning about slow subscribers, and programs that the log names in
+/// one second.
+/// At the limit: further ones are left out; `grapevine clients` lists all.
+inline constexpr std::size_t kLossReportsMax = 8;
 /// Bytes of a datagram to a local client: the JVM client reads into a buffer of this size.
 inline constexpr std::size_t kOldClientDatagramBytesMax = 1024;
 /// Applications attached to one overlay; further ones get no answer and are counted.

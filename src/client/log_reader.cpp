@@ -17,6 +17,8 @@ LogReader::LogReader(const std::shared_ptr<control::Log>& log, control::Log::Fil
                      const ReaderStart& start, Memory memory)
     : log_(log),
       interest_(filter.topics.empty() ? nullptr : log->want(filter.topics)),
+      backlog_(std::make_shared<control::Backlog>(
+          control::Backlog{.topics = filter.topics, .prefixes = filter.state_prefixes})),
       memory_(memory),
       filter_(std::move(filter)),
       noticed_until_(log->now()) {
@@ -38,6 +40,18 @@ LogReader::LogReader(const std::shared_ptr<control::Log>& log, control::Log::Fil
     if (has_lost_position_) return;
     noticed_until_ = log->born_at();
     if (!cursor_.has_streams()) skip_to(at.offset);
+}
+
+void LogReader::account(control::ClientProgram program, const control::Backlog* earlier) {
+    backlog_->program = std::move(program);
+    backlog_->offset = offset();
+    backlog_->counted_from = log_->next();
+    if (earlier != nullptr && earlier->topics == backlog_->topics) {
+        backlog_->counted_from = earlier->counted_from;
+        backlog_->missed_events = earlier->missed_events;
+        backlog_->reported_at = earlier->reported_at;
+    }
+    if (!backlog_->topics.empty()) log_->watch(backlog_);
 }
 
 /// Earlier events must be in the cursor, or they would be delivered after a restart.
@@ -81,6 +95,7 @@ bool LogReader::read(std::size_t items_max, std::size_t bytes_max, Sink& sink) {
         if (has_items_) break;
     }
     sink_ = nullptr;
+    backlog_->offset = offset();
     return has_items_;
 }
 

@@ -72,6 +72,11 @@ public:
     LogReader(const std::shared_ptr<control::Log>& log, control::Log::Filter filter,
               const ReaderStart& start, Memory memory);
 
+    /// Lets the log count what this subscriber loses. `earlier` is the backlog of a subscription
+    /// that this one continues, or null.
+    void account(control::ClientProgram program, const control::Backlog* earlier = nullptr);
+    [[nodiscard]] const control::Backlog& backlog() const { return *backlog_; }
+
     /// Gives `sink` the next items, out of at most `items_max` and about `bytes_max` of the log.
     /// False if there was none.
     bool read(std::size_t items_max, std::size_t bytes_max, Sink& sink);
@@ -106,6 +111,7 @@ private:
 
     std::shared_ptr<control::Log> log_;
     std::shared_ptr<void> interest_;
+    std::shared_ptr<control::Backlog> backlog_;
     Memory memory_;
     control::Log::Filter filter_;  ///< With sequences, of all topics: they count over all of them.
     TopicFilter topics_;           ///< Only with sequences.

@@ -60,6 +60,10 @@ constexpr ConditionRule kConditionRules[] = {
      "after the last wait",
      "check the link and the load of that member; if it needs no such events, name their topics "
      "in `subscriber_topics`, which gives up their replay"},
+    {ConditionKind::events_lost, "events_lost", Severity::warning, ConditionScope::overlay,
+     "in the last seven minutes this host has given up events that no member could send any more; "
+     "those that are lost with a restart do not count",
+     "check the link and the load of this host; raise `retention_bytes` or `retention_age`"},
     {ConditionKind::eviction_unconfirmed, "eviction_unconfirmed", Severity::error,
      ConditionScope::overlay,
      "a renderer has not confirmed that its files have dropped an evicted host",
@@ -225,6 +229,11 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::state_restored, "state_restored", Severity::warning, ConditionScope::overlay,
      "in the last hour this daemon learned that its state folder is an old copy",
      "set record keys and register services again that came after the copy"},
+    {ConditionKind::subscriber_losing, "subscriber_losing", Severity::warning,
+     ConditionScope::overlay,
+     "in the last seven minutes a program on this host has read so slowly that events of its "
+     "topics were dropped",
+     "`grapevine clients` on this host names it; repair it, or raise `retention_bytes`"},
     {ConditionKind::wipe_ahead, "wipe_ahead", Severity::error, ConditionScope::overlay,
      "a wipe of the shared map is dated more than a minute ahead, so its keys cannot be "
      "written",

@@ -13,6 +13,7 @@
 #include "base/bytes.hpp"
 #include "base/event_batch.hpp"
 #include "base/time.hpp"
+#include "control/clients.hpp"
 #include "control/event_id.hpp"
 #include "control/services.hpp"
 #include "control/state.hpp"
@@ -148,6 +149,12 @@ public:
     [[nodiscard]] virtual std::uint64_t events_whole_from() const = 0;
     /// A subscriber has read too slowly, and has missed so many items.
     virtual void note_overrun(std::uint64_t /*count*/) {}
+    /// Counts the events that this subscription loses, until it is destroyed.
+    virtual void watch(const std::shared_ptr<Backlog>& /*backlog*/) {}
+    /// When the first item at or after `offset` was appended; nothing if there is none.
+    [[nodiscard]] virtual std::optional<Instant> appended_at(std::uint64_t /*offset*/) const {
+        return std::nullopt;
+    }
     /// Calls `wake` (on this thread) after items were appended, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> on_append(std::function<void()> wake) = 0;
     /// Declares a reader of events of these topics until the handle is destroyed. Events that are

@@ -115,6 +115,7 @@ api::Request to_api(runtime::HttpRequest request) {
     wanted.body = std::move(request.body);
     wanted.peer_is_loopback = request.peer.is_loopback();
     if (!request.local_peer) wanted.peer_address = ip_to_string(request.peer);
+    wanted.peer_port = request.peer.port;
     wanted.is_tls = request.is_tls;
     if (const auto& process = request.local_peer) {
         wanted.local_peer = api::LocalPeer{process->pid, process->uid, process->gid};

@@ -67,6 +67,10 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
             gates_.want_papers_of_entries(now, changed.keys);
             outbox_.push(std::move(changed));
         },
+        [&](Node::Gap& gap) {
+            if (!gap.ended_at) last_loss_ = Loss{now, gap.stream.publisher};
+            outbox_.push(gap);
+        },
         [&](Node::StateReloaded& reloaded) {
             gates_.review(now);
             outbox_.push(reloaded);

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "control/clients.hpp"
 #include "overlay/admin/decisions.hpp"
 #include "overlay/admission/reports.hpp"
 #include "overlay/map_conditions.hpp"
@@ -258,6 +259,21 @@ void OverlayWatch::add_never_joined(Instant now, const Overlay& overlay, const E
          "compare its key with that of the others, which a rotation may have changed"});
 }
 
+void OverlayWatch::add_loss(Instant now, const Overlay& overlay,
+                            std::vector<control::Condition>& present) const {
+    const auto& loss = overlay.last_loss();
+    if (!loss || loss->at < started_at_ + kRefillTime || now >= loss->at + control::kLossWarningTime)
+        return;
+    const protocol::Member* const member = overlay.node().membership().find(loss->publisher);
+    present.push_back(
+        {control::ConditionKind::events_lost,
+         {overlay.settings().name},
+         fmt::format("this host has lost events of '{}', which no member could send any more",
+                     member != nullptr ? member->record->name : control::id_text(loss->publisher)),
+         "check the link and the load of that host, or raise retention_bytes and retention_age. "
+         "This ends seven minutes after the last loss"});
+}
+
 std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                                                                   const Overlay& overlay,
                                                                   const Endpoint& bound) {
@@ -292,6 +308,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
         present.push_back(*std::move(difference));
     add_flood(now, overlay, present);
     add_hold_up(now, overlay, present);
+    add_loss(now, overlay, present);
     std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     std::ranges::move(admission_conditions(overlay, now), std::back_inserter(present));

@@ -29,7 +29,11 @@ public:
     /// Longer than all members need to obey a decision about their common settings.
     static constexpr Duration kDifferencePatience = std::chrono::seconds(20);
 
-    explicit OverlayWatch(Instant now) : had_company_at_(now), had_equal_settings_at_(now) {}
+    /// After a start, a member fetches old events, which the others may drop meanwhile. Nothing
+    /// special in this value: a full retention arrives within seconds.
+    static constexpr Duration kRefillTime = std::chrono::seconds(30);
+
+    explicit OverlayWatch(Instant now) : started_at_(now), had_company_at_(now), had_equal_settings_at_(now) {}
 
     /// The conditions that hold, once a second at most, and only if there are or were any.
     std::optional<std::vector<control::Condition>> look(Instant now, const Overlay& overlay,
@@ -39,7 +43,9 @@ private:
     /// Adds `never_joined` until this member has met another, or has found that it is the first.
     void add_never_joined(Instant now, const Overlay& overlay, const Endpoint& bound,
                           std::vector<control::Condition>& present);
+    void add_loss(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) const;
 
+    Instant started_at_;
     bool has_joined_ = false;
     Instant had_company_at_;
     Instant had_equal_settings_at_;

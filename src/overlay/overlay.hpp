@@ -302,6 +302,12 @@ public:
     [[nodiscard]] const std::optional<RefusedHello>& refused_hello() const {
         return refused_hello_;
     }
+    /// Events that were given up, other than the last ones before a restart of their publisher.
+    struct Loss {
+        Instant at;
+        MemberId publisher;
+    };
+    [[nodiscard]] const std::optional<Loss>& last_loss() const { return last_loss_; }
     [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
     /// The keys for transfers of full copies of the shared map, derived from each key of the ring:
     /// the first one seals. HKDF as in crypto/key_ring.hpp.
@@ -561,6 +567,7 @@ private:
     OwnVotes own_votes_;
     Instant next_report_{};  ///< No liar is reported before this time.
     std::optional<RefusedHello> refused_hello_;
+    std::optional<Loss> last_loss_;
     Endpoint asked_at_;  ///< Our address to which the datagram being handled was sent.
 
     // Reused, so that neither events nor garbage allocate memory.

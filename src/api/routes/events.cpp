@@ -275,6 +275,7 @@ void handle_events(Service& service, const CallPointer& call) {
     auto stream = std::make_shared<EventStream>(service.control(), std::move(log), overlay,
                                                 call->caller.token_id(), std::move(feed),
                                                 call->start_events());
+    stream->program = program_of(*call);
     service.add_stream(call->now, stream);
     const auto renderer = renderer_of(call->request);
     const auto who = renderer ? renderer : reader_of(*call);
@@ -300,6 +301,7 @@ void handle_socket(Service& service, const CallPointer& call) {
     auto session =
         std::make_shared<SocketSession>(service.control(), std::move(log), overlay, call->caller,
                                         call->exchange->accept_websocket(*subprotocol));
+    session->program = program_of(*call);
     service.add_stream(call->now, session);
     session->start();
 }

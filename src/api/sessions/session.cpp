@@ -46,6 +46,20 @@ bool Session::holds(std::string_view instance) const {
         parts_, [&](const auto& entry) { return entry.second->held_instance() == instance; });
 }
 
+const control::Backlog* Session::backlog_of(const std::string& name) const {
+    const auto found = parts_.find(name);
+    return found == parts_.end() ? nullptr : found->second->backlog();
+}
+
+std::optional<control::ClientView> Session::client() const {
+    control::ClientView view{control::ClientView::Kind::session, program};
+    for (const auto& [name, part] : parts_) {
+        if (const control::Backlog* const backlog = part->backlog()) view.add(*backlog);
+        if (auto prefix = part->followed_prefix()) view.prefixes.push_back(*std::move(prefix));
+    }
+    return view;
+}
+
 Outcome<void> Session::check_room(const std::string& name) const {
     GV_TRY_VOID(check_size("part", name.size(), kSocketIdBytesMax));
     if (parts_.size() < kSessionPartsMax || parts_.contains(name)) return {};

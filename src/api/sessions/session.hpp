@@ -31,6 +31,10 @@ public:
     [[nodiscard]] virtual std::string last_items() { return {}; }
     /// The connection has ended, and the daemon has not ended the session before.
     virtual void on_disconnected() {}
+    /// Null unless it is a subscription.
+    [[nodiscard]] virtual const control::Backlog* backlog() const { return nullptr; }
+    /// The prefix of the keys that it follows.
+    [[nodiscard]] virtual std::optional<std::string> followed_prefix() const { return std::nullopt; }
     /// The id of the instance that it holds; or empty.
     [[nodiscard]] virtual std::string_view held_instance() const { return {}; }
 };
@@ -56,6 +60,8 @@ public:
     [[nodiscard]] bool holds(std::string_view instance) const;
 
     [[nodiscard]] bool has_part(const std::string& name) const { return parts_.contains(name); }
+    /// Null unless a subscription has this name.
+    [[nodiscard]] const control::Backlog* backlog_of(const std::string& name) const;
     /// Refuses a new name at the limit.
     [[nodiscard]] Outcome<void> check_room(const std::string& name) const;
     /// A part with the same name ends after the new one has begun.
@@ -69,6 +75,7 @@ public:
     void advance() override;
     [[nodiscard]] Duration heartbeat_period() const override { return kSessionHeartbeatPeriod; }
     void end(std::string_view reason) override;
+    [[nodiscard]] std::optional<control::ClientView> client() const override;
 
     control::ServiceOwner number = control::kUnknownOwner;  ///< Set by the service.
 

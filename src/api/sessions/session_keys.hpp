@@ -30,6 +30,9 @@ public:
 
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { may_count_again_ = true; }
+    [[nodiscard]] std::optional<std::string> followed_prefix() const override {
+        return filter_.state_prefixes.front();
+    }
 
 private:
     /// What the client has.

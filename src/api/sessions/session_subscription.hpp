@@ -28,6 +28,11 @@ public:
     void send_batches() { wants_batches_ = true; }
     /// For a client that has shown that it reads. One that never reads keeps the small window.
     void widen_window() { window_bytes_ = kBatchWindowBytes; }
+    /// See client::LogReader.
+    void account(control::ClientProgram program, const control::Backlog* earlier) {
+        reader_.account(std::move(program), earlier);
+    }
+    [[nodiscard]] const control::Backlog* backlog() const override { return &reader_.backlog(); }
     [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { is_position_due_ = reader_.offset() != reported_offset_; }

@@ -168,6 +168,7 @@ void handle_open_session(Service& service, const CallPointer& call) {
     if (const auto room = service.check_room_for_stream(); !room) return call->refuse(room.error());
     const auto session = std::make_shared<Session>(service.control(), std::move(log), overlay,
                                                    call->caller.token_id(), call->start_events());
+    session->program = program_of(*call);
     const std::string id = service.add_session(call->now, session);
     session->start();
     session->send(encode(SessionNotice{.type = "session",
@@ -192,6 +193,7 @@ Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) 
         part->send_batches();
         if (session->has_part(call.path_value("part"))) part->widen_window();
     }
+    part->account(session->program, session->backlog_of(call.path_value("part")));
     SubscriptionStart start{part->cursor()};
     session->put(call.path_value("part"), part);
     return start;

@@ -27,6 +27,7 @@ EventStream::EventStream(control::Control& control, std::shared_ptr<control::Log
 void EventStream::start() {
     assert(!append_handle_);
     connect();
+    feed_.account(program);
     append_handle_ = log_->on_append(waker());
     write(fmt::format("retry: {}\nid: {}\n\n", kRetryMs, feed_.cursor()));
     pump();
@@ -57,6 +58,12 @@ void EventStream::end(std::string_view reason) {
     if (!is_open()) return;
     write(fmt::format("event: ended\ndata: {}\n\n", encode_ended(reason)));
     close_when_sent();
+}
+
+std::optional<control::ClientView> EventStream::client() const {
+    control::ClientView view{control::ClientView::Kind::stream, program};
+    view.add(feed_.backlog());
+    return view;
 }
 
 bool EventStream::read_next_source(std::size_t room_bytes) {

@@ -37,6 +37,7 @@ public:
 
     void advance() override;
     void end(std::string_view reason) override;
+    [[nodiscard]] std::optional<control::ClientView> client() const override;
 
 private:
     [[nodiscard]] std::size_t source_count() const override { return 1; }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "api/json/encode.hpp"
@@ -28,6 +29,10 @@ class Feed {
 public:
     Feed(const std::shared_ptr<control::Log>& log, control::Log::Filter filter,
          const client::ReaderStart& start, std::optional<std::string> subscription);
+
+    /// See client::LogReader.
+    void account(control::ClientProgram program) { reader_.account(std::move(program)); }
+    [[nodiscard]] const control::Backlog& backlog() const { return reader_.backlog(); }
 
     /// The next items: at most `items_max` of the log, and one `missed`.
     [[nodiscard]] std::vector<StreamItem> read(std::size_t items_max, std::size_t bytes_max);

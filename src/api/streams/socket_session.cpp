@@ -50,6 +50,12 @@ void SocketSession::end(std::string_view reason) {
     close_when_sent();
 }
 
+std::optional<control::ClientView> SocketSession::client() const {
+    control::ClientView view{control::ClientView::Kind::websocket, program};
+    for (const Feed& feed : feeds_) view.add(feed.backlog());
+    return view;
+}
+
 void SocketSession::take(const std::string& message) {
     if (!is_open()) return;
     if (message.size() > kSocketMessageBytesMax) {
@@ -92,7 +98,7 @@ void SocketSession::handle(SubscribeMessage message) {
     control::Log::Filter filter{std::move(message.topics), message.with_members,
                                 message.with_records, std::move(message.state_prefixes),
                                 std::move(message.services)};
-    feeds_.emplace_back(log_, std::move(filter), *start, message.id);
+    feeds_.emplace_back(log_, std::move(filter), *start, message.id).account(program);
     send(encode_subscribed(message.id, feeds_.back().cursor()));
     pump();
 }

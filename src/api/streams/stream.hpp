@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,10 @@ public:
     /// The token that opened the stream; or empty.
     [[nodiscard]] const std::string& token_id() const { return token_id_; }
 
+    /// Nothing for a stream that only answers one request.
+    [[nodiscard]] virtual std::optional<control::ClientView> client() const { return std::nullopt; }
+
+    control::ClientProgram program;  ///< Set by the handler, if `client` needs it.
     Instant heartbeat_at = kNever;  ///< Set by the service.
 
 protected:

@@ -209,7 +209,10 @@ void Host::watch_conditions() {
     conditions_.update(runtime::wall_now(), find_conditions());
     for (const auto& [name, entry] : overlays_) {
         launcher_.tell_services(entry);
-        if (entry.log) entry.log->expire(loop_.now());
+        if (!entry.log) continue;
+        entry.log->expire(loop_.now());
+        for (const std::string& line : entry.log->losses().take_reports())
+            runtime::log::warn("events", "'{}': {}", name, line);
     }
     seed_commands_.tick();
     retry_failed();
@@ -283,6 +286,8 @@ std::vector<control::Condition> Host::find_conditions() const {
                                          entry.spec.wait_for.value_or(1)),
                              "look at the other hosts, and at the seeds of this overlay"});
         }
+        if (auto loss = entry.log ? entry.log->losses().condition(entry.log->now(), name) : std::nullopt)
+            found.push_back(*std::move(loss));
         if (!entry.services) continue;
         entry.services->add_conditions(found);
         std::ranges::move(loopback_conditions(name, *entry.services, network_.interfaces()),
