@@ -46,6 +46,7 @@ func (o *Options) complete() error {
 			}
 		}
 	}
+	o.Token = strings.TrimSpace(o.Token) // A Secret of Kubernetes may end with a line feed.
 	if o.Timeout == 0 {
 		o.Timeout = 30 * time.Second
 	}

@@ -60,6 +60,8 @@ struct Settings {
     std::vector<std::string> subscriber_topics;
     /// The driver opens and accepts the connections of feeds (protocol/feeds/feed_link.hpp).
     bool has_feeds = false;
+    /// This host is in a group that scales by itself, so it may be the only one.
+    bool is_ephemeral = false;
     /// The driver writes later, and calls `Overlay::written`. Otherwise a write has happened before
     /// the next input.
     bool is_written_later = false;

@@ -224,9 +224,13 @@ def allow_daemons(site: Site) -> None:
     wait_for_daemons(site, len(site.nodes))
 
 
-def start_chat_on(site: Site, node: str) -> None:
+def apply_chat_on(site: Site, node: str) -> None:
     edits = f"s/replicas: 2/replicas: 1/; s/^      containers:/      nodeName: {node}\\n&/"
     site.run(f"sed '{edits}' {FILES}/chat/with-daemonset.yaml | kubectl apply -f -")
+
+
+def start_chat_on(site: Site, node: str) -> None:
+    apply_chat_on(site, node)
     site.wait_for_rollout("default", "deployment/chat")
 
 
@@ -288,10 +292,16 @@ def test_a_new_node_with_an_old_key_is_not_ready(site: Site) -> None:
     site.shows(f"kubectl -n grapevine exec {pod} -c grapevine -- grapevine info --json | "
                "jq '[.conditions[].name] | contains([\"alone\", \"never_joined\"])'", "true")
     site.shows("kubectl -n grapevine get daemonset grapevine -o jsonpath={..numberReady}", "3")
+    apply_chat_on(site, "node4")
+    site.shows("kubectl logs -l app.kubernetes.io/name=chat | grep -q 'not met another' && echo no",
+               "no")
+    site.shows("kubectl get pods -l app.kubernetes.io/name=chat --field-selector "
+               "spec.nodeName=node4 -o jsonpath={..ready}", "false")
     patch = json.dumps({"stringData": {"keys": key}})
     site.run(f"""kubectl -n grapevine patch secret grapevine --patch '{patch}'
         kubectl -n grapevine delete {pod}""")
     wait_for_daemons(site, 4)
+    site.wait_for_rollout("default", "deployment/chat")
 
 
 @pytest.mark.usefixtures("daemon_set")

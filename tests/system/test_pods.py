@@ -3,11 +3,13 @@ joined, and a status that misses the daemon of a web server."""
 
 import contextlib
 import json
+import subprocess
+import sys
 
 import pytest
 
 from harness.agents import KEY, Agent, Follower
-from harness.daemons import NO_DEATHS, OK, run
+from harness.daemons import CHECKOUT, NO_DEATHS, OK, environment, free_port, run
 from harness.waiting import Failed, eventually
 
 SECRET = "a-secret-of-exactly-32-letters-!"
@@ -40,6 +42,10 @@ def test_the_client_token_reads_and_publishes_and_is_no_administrator():
         assert code("members", token=SECRET[:-1] + "?") != OK
         assert agent.ask("POST", "/v1/tokens", {"name": "more"}, token=SECRET).status == 403
         assert code("invite") != OK
+        subprocess.run([sys.executable, "-Bc", "import grapevine; grapevine.Client().get('color')"],
+                       env=environment(PYTHONPATH=CHECKOUT / "clients/python",
+                                       GRAPEVINE_URL=agent.url, GRAPEVINE_TOKEN=SECRET + "\n"),
+                       check=True)
         assert "GRAPEVINE_NAMESPACE" not in agent.log()
         for file in agent.folder.rglob("*"):
             assert not file.is_file() or SECRET.encode() not in file.read_bytes(), file
@@ -110,6 +116,17 @@ def test_the_first_host_passes_the_probe_while_the_name_of_its_seeds_is_unknown(
     agent.variables = {"RES_OPTIONS": "attempts:0"}  # No question leaves this machine.
     with agent:
         eventually(lambda: agent.ask("GET", PROBE).status == 200)
+
+
+def test_the_only_replica_of_an_ephemeral_group_is_not_alone():
+    def only_seed_of_itself(*more):
+        address = f"127.0.0.1:{free_port()}"
+        return member("one", "--bind", address, "--seed", address, *more)
+
+    with only_seed_of_itself("--ephemeral") as replica, only_seed_of_itself() as later:
+        eventually(lambda: later.conditions() == {"alone"})
+        assert replica.conditions() == set()
+        assert later.ask("GET", PROBE).status == 200
 
 
 def test_a_host_that_has_joined_before_passes_the_probe_when_it_is_alone():

@@ -28,6 +28,7 @@ class Settings:
         self.url, self.state, self.ca = value("url"), value("state"), value("ca")
         self.overlay, self.token_file = value("overlay"), value("token_file")
         self.token = "" if given["token_file"] and not given["token"] else value("token")
+        self.token = self.token.strip()  # A Secret of Kubernetes may end with a line feed.
         self.lists = _lists_folder()
         if self.url and not re.match(r"(https?://|unix:).", self.url):
             raise ValueError(

@@ -41,7 +41,8 @@ export function nodePlatform(options: Options): Platform {
   return {
     async find(token) {
       const file = options.tokenFile || env.GRAPEVINE_TOKEN_FILE;
-      if (!options.tokenFile) token ||= env.GRAPEVINE_TOKEN;
+      // A Secret of Kubernetes may end with a line feed.
+      if (!options.tokenFile) token ||= env.GRAPEVINE_TOKEN?.trim();
       const access = file && !token ? await readToken(file) : { token };
       const overlay = options.overlay || env.GRAPEVINE_OVERLAY;
       const state = options.state || env.GRAPEVINE_STATE;
@@ -89,7 +90,8 @@ async function findLocal(state: string | undefined, access: Access): Promise<End
   }
   if (!state && existsSync(SYSTEM_SOCKET)) return { url: `unix:${SYSTEM_SOCKET}`, token };
   const cure = "start 'grapevine agent', or set GRAPEVINE_URL";
-  throw new Unavailable(`no readable run.json in ${folders.join(" or ")}; ${cure}`);
+  const socket = state ? "" : `no socket at ${SYSTEM_SOCKET}, and `;
+  throw new Unavailable(`${socket}no readable run.json in ${folders.join(" or ")}; ${cure}`);
 }
 
 async function readToken(path: string): Promise<Access> {

@@ -25,13 +25,14 @@ Problem unauthenticated(std::string detail, std::string_view error) {
     // RFC 6750, section 3: an error is named only when a token was given.
     std::string challenge = "Bearer realm=\"grapevine\"";
     if (!error.empty()) challenge += fmt::format(", error=\"{}\"", error);
-    return {.kind = ProblemKind::unauthenticated,
-            .detail = std::move(detail),
-            .cure =
-                "send \"Authorization: Bearer gv_...\"; the daemon wrote its first token to the "
-                "token file in its state folder",
-            .field = "authorization",
-            .headers = {{"www-authenticate", std::move(challenge)}}};
+    return {
+        .kind = ProblemKind::unauthenticated,
+        .detail = std::move(detail),
+        .cure =
+            "send \"Authorization: Bearer gv_...\"; the daemon wrote its first token to the "
+            "token file in its state folder. Libraries and commands read one from GRAPEVINE_TOKEN",
+        .field = "authorization",
+        .headers = {{"www-authenticate", std::move(challenge)}}};
 }
 
 /// Callers over the Unix socket have no token, and an entry without a hash.

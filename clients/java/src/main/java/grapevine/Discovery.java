@@ -27,8 +27,9 @@ final class Discovery {
 
   String setting(String name) {
     // Who names a state folder means that daemon, whatever the environment says.
-    return given.getOrDefault(
-        name, given.containsKey("STATE") ? "" : variable("GRAPEVINE_" + name));
+    String value =
+        given.getOrDefault(name, given.containsKey("STATE") ? "" : variable("GRAPEVINE_" + name));
+    return name.equals("TOKEN") ? value.strip() : value; // A Secret may end with a line feed.
   }
 
   /** What decides which lists a client may see. A token's file is read again each time. */
