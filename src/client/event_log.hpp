@@ -86,7 +86,9 @@ public:
     void note_overrun(std::uint64_t count) override { overrun_count_ += count; }
     /// The items that subscribers have missed because they read too slowly.
     [[nodiscard]] std::uint64_t overrun_count() const { return overrun_count_; }
-    void watch(const std::shared_ptr<control::Backlog>& backlog) override { losses_.watch(backlog); }
+    void watch(const std::shared_ptr<control::Backlog>& backlog) override {
+        losses_.watch(backlog);
+    }
     /// Its times are those of `now`.
     [[nodiscard]] SubscriberLosses& losses() { return losses_; }
     [[nodiscard]] std::optional<Instant> appended_at(std::uint64_t offset) const override;

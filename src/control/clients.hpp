@@ -14,7 +14,7 @@ namespace grapevine::control {
 
 /// The other end of a stream.
 struct ClientProgram {
-    std::int32_t pid = 0;  ///< 0: over TCP, or a process that the daemon cannot see.
+    std::int32_t pid = 0;                 ///< 0: over TCP, or a process that the daemon cannot see.
     std::optional<std::uint32_t> user{};  ///< Only on the Unix socket.
     std::string token{};                  ///< The name of its token, if it has sent one.
     std::string address{};                ///< With the port; empty on the Unix socket.

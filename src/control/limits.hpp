@@ -164,6 +164,18 @@ inline constexpr std::size_t kProblemDetailsMax = 20;
 /// Bytes of the history of one overlay, in memory and on the disk.
 /// At the limit: the host or service with the most entries loses its oldest.
 inline constexpr std::size_t kHistoryBytesMax = std::size_t{4} * 1024 * 1024;
+/// Values in the history of one key.
+/// At the limit: its oldest is removed.
+inline constexpr std::size_t kKeyVersionsMax = 10;
+/// Bytes of a value in the history of a key.
+/// At the limit: the beginning is kept, and marked as cut.
+inline constexpr std::size_t kKeyVersionBytesMax = 4096;
+/// Bytes of the histories of all keys of one overlay, in memory and on the disk.
+/// At the limit: the key that has not changed for longest loses its history.
+inline constexpr std::size_t kKeyHistoryBytesMax = std::size_t{8} * 1024 * 1024;
+/// Prefixes in `history_prefixes`.
+/// At the limit: the configuration is refused.
+inline constexpr std::size_t kHistoryPrefixesMax = 64;
 /// Entries of the history in one answer.
 /// At the limit: the answer says that it is cut.
 inline constexpr std::size_t kHistoryPageMax = 10'000;

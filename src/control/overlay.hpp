@@ -21,6 +21,7 @@
 #include "control/operator.hpp"
 #include "control/rollout.hpp"
 #include "control/state.hpp"
+#include "control/status.hpp"
 #include "control/summary.hpp"
 #include "control/topology.hpp"
 #include "control/trace.hpp"
@@ -96,6 +97,11 @@ public:
     [[nodiscard]] virtual Outcome<StateEntryView> state(const std::string& key,
                                                         const std::string& elements_after) = 0;
     virtual void list_state(const ListState& wanted, Reply<StatePage> reply) = 0;
+    /// Refuses (not found) a key that is not recorded, or of which this daemon has seen no value.
+    [[nodiscard]] virtual Outcome<KeyHistoryView> key_history(const std::string& key) = 0;
+    /// The changes of all recorded keys, the newest first. `name` is a key or a host.
+    [[nodiscard]] virtual std::vector<HistoryEntry> key_changes(
+        const HistoryQuestion& question) = 0;
     virtual Outcome<StateEntryView> put_state(const PutState& wanted) = 0;
     /// Checks all entries before it writes one. A later refusal says how many are written.
     virtual void load_state(LoadState wanted, Reply<void> reply) = 0;

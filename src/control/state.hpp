@@ -40,6 +40,24 @@ struct StateEntryView {
     std::int64_t age_ms = 0;  ///< Of `version`, by the time of the overlay. Only for services.
 };
 
+/// One value that a key has had, or its deletion.
+struct KeyVersion {
+    std::int64_t at_ms = 0;  ///< When it was written, since 1970.
+    bool is_deleted = false;
+    StateType type = StateType::value;
+    /// The bytes of a value, the digits of a counter, or the elements of a set with blanks between.
+    std::string value{};
+    bool is_cut = false;     ///< `value` is only the beginning.
+    std::uint64_t hash = 0;  ///< The hash of the whole value, which tells cut ones apart.
+    MemberId writer{};       ///< Nobody for counters, sets and values that have expired.
+    std::string host{};      ///< The writer's name, if it was known.
+};
+
+struct KeyHistoryView {
+    std::string key;
+    std::vector<KeyVersion> versions;  ///< The newest first.
+};
+
 struct StatePage {
     std::vector<StateEntryView> entries;
     std::string next;  ///< Ask for what is after this key; empty: that was all.

@@ -83,15 +83,17 @@ enum class HistoryEvent : std::uint8_t {
     up,
     opened,  ///< Of an incident that has lasted long enough to page, like the next.
     closed,
+    written,  ///< A key has a new value. This and the next are in status::KeyHistory only.
+    deleted,
 };
-inline constexpr std::array<std::string_view, 24> kHistoryEventNames = {
-    "joined",      "died",        "returned", "left",         "passing", "warning",
-    "failing",     "crashed",     "flapping", "lost",         "removed", "began",
-    "ended",       "drained",     "restored", "reconfigured", "stopped", "vanished",
-    "failed_over", "failed_back", "down",     "up",           "opened",  "closed"};
-inline constexpr std::array<std::string_view, 9> kHistoryKindNames = {
-    "member", "instance", "condition", "drain",   "reconfiguration",
-    "away",   "failover", "outage",    "incident"};
+inline constexpr std::array<std::string_view, 26> kHistoryEventNames = {
+    "joined",   "died",         "returned", "left",     "passing",     "warning",     "failing",
+    "crashed",  "flapping",     "lost",     "removed",  "began",       "ended",       "drained",
+    "restored", "reconfigured", "stopped",  "vanished", "failed_over", "failed_back", "down",
+    "up",       "opened",       "closed",   "written",  "deleted"};
+inline constexpr std::array<std::string_view, 10> kHistoryKindNames = {
+    "member", "instance", "condition", "drain",    "reconfiguration",
+    "away",   "failover", "outage",    "incident", "key"};
 
 [[nodiscard]] constexpr std::string_view to_string(ProblemKind kind) {
     return kProblemKindNames.at(static_cast<std::size_t>(kind));
@@ -109,7 +111,7 @@ inline constexpr std::array<std::string_view, 9> kHistoryKindNames = {
 [[nodiscard]] constexpr std::string_view kind_of(HistoryEvent event) {
     using enum HistoryEvent;
     constexpr std::array kLastOfKind = {left,     removed,     ended, restored, reconfigured,
-                                        vanished, failed_back, up,    closed};
+                                        vanished, failed_back, up,    closed,   deleted};
     std::size_t kind = 0;
     while (event > kLastOfKind.at(kind)) ++kind;
     return kHistoryKindNames.at(kind);

@@ -91,7 +91,9 @@ std::optional<control::Condition> find_alone(Instant now, const Overlay& overlay
     std::vector<SeedReport> reports = seed_reports(now, overlay, bound);
     // All hosts may have the same list, so this daemon is in it by mistake only if no other is.
     const auto is_self = [](const SeedReport& report) { return report.result == "self"; };
-    if (!std::ranges::all_of(reports, is_self)) std::erase_if(reports, is_self);
+    // For an ephemeral host it is no mistake: its group has one replica.
+    if (overlay.settings().is_ephemeral || !std::ranges::all_of(reports, is_self))
+        std::erase_if(reports, is_self);
     for (const SeedReport& report : reports) {
         if (texts.size() == kNamedMax) break;
         texts.push_back(report.text);
@@ -262,7 +264,8 @@ void OverlayWatch::add_never_joined(Instant now, const Overlay& overlay, const E
 void OverlayWatch::add_loss(Instant now, const Overlay& overlay,
                             std::vector<control::Condition>& present) const {
     const auto& loss = overlay.last_loss();
-    if (!loss || loss->at < started_at_ + kRefillTime || now >= loss->at + control::kLossWarningTime)
+    if (!loss || loss->at < started_at_ + kRefillTime ||
+        now >= loss->at + control::kLossWarningTime)
         return;
     const protocol::Member* const member = overlay.node().membership().find(loss->publisher);
     present.push_back(

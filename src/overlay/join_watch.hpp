@@ -33,7 +33,8 @@ public:
     /// special in this value: a full retention arrives within seconds.
     static constexpr Duration kRefillTime = std::chrono::seconds(30);
 
-    explicit OverlayWatch(Instant now) : started_at_(now), had_company_at_(now), had_equal_settings_at_(now) {}
+    explicit OverlayWatch(Instant now)
+        : started_at_(now), had_company_at_(now), had_equal_settings_at_(now) {}
 
     /// The conditions that hold, once a second at most, and only if there are or were any.
     std::optional<std::vector<control::Condition>> look(Instant now, const Overlay& overlay,
@@ -43,7 +44,8 @@ private:
     /// Adds `never_joined` until this member has met another, or has found that it is the first.
     void add_never_joined(Instant now, const Overlay& overlay, const Endpoint& bound,
                           std::vector<control::Condition>& present);
-    void add_loss(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) const;
+    void add_loss(Instant now, const Overlay& overlay,
+                  std::vector<control::Condition>& present) const;
 
     Instant started_at_;
     bool has_joined_ = false;

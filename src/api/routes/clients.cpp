@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <fmt/core.h>
 #include <functional>
 #include <utility>
 
@@ -8,7 +9,6 @@
 #include "api/headers.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
-#include "base/endpoint.hpp"
 
 // The programs that are attached to this daemon.
 namespace grapevine::api {
@@ -20,13 +20,15 @@ control::ClientProgram program_of(const Call& call) {
         program.pid = request.local_peer->pid;
         program.user = request.local_peer->uid;
     } else {
-        program.address = join_port(request.peer_address, request.peer_port);
+        const std::string& host = request.peer_address;
+        program.address = host.contains(':') ? fmt::format("[{}]:{}", host, request.peer_port)
+                                             : fmt::format("{}:{}", host, request.peer_port);
     }
     // Callers on the socket have an entry too, but no secret.
     if (call.caller.token && !call.caller.token->hash.empty())
         program.token = call.caller.token->name;
-    program.is_dashboard =
-        std::ranges::count(list_header(request, "sec-websocket-protocol"), "grapevine.dashboard") > 0;
+    program.is_dashboard = std::ranges::count(list_header(request, "sec-websocket-protocol"),
+                                              "grapevine.dashboard") > 0;
     return program;
 }
 

@@ -233,6 +233,24 @@ void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
     to.add_if(is_set, "element_count", entry.element_count);
 }
 
+void add_fields(AnswerFields& to, const control::KeyVersion& version) {
+    to.name("KeyVersion");
+    to.add("at_ms", version.at_ms, {"When it was written, since 1970."});
+    to.add("is_deleted", version.is_deleted, {"The key was deleted, or has expired."});
+    to.add("type", version.type, {.one_of = {"value", "counter", "set"}});
+    to.add_bytes("value", version.value,
+                 {"Of a counter its digits, and of a set its elements with blanks between them."});
+    to.add("is_cut", version.is_cut, {"This is only the beginning of the value."});
+    to.add_if(version.writer != kNobody, "writer", version.writer, {"The id of a member."});
+    to.add_optional("host", version.host, {"The name of that member, if it is known."});
+}
+
+void add_fields(AnswerFields& to, const control::KeyHistoryView& history) {
+    to.name("KeyHistory");
+    to.add("key", history.key);
+    to.add("versions", history.versions, {"At most ten, the newest first."});
+}
+
 void add_fields(AnswerFields& to, const control::StatePage& page) {
     const auto next = page.next.empty() ? std::nullopt : std::optional(page.next);
     to.name("StatePage");
@@ -375,6 +393,11 @@ void handle_get_state(Service& service, const CallPointer& call) {
         });
 }
 
+void handle_key_history(Service& service, const CallPointer& call) {
+    ask(service, call,
+        [key = call->path_value("key")](control::OverlayMap& map) { return map.key_history(key); });
+}
+
 void list_state(Service& service, const CallPointer& call) {
     const auto limit = call->query_number("limit");
     if (!limit) return call->refuse(limit.error());
@@ -513,6 +536,11 @@ Routes state_routes() {
             .key("elements_after", "Of a set, list the elements after this one.")
             .compares_tags()
             .answers<control::StateEntryView>(),
+        Route("GET /v1/overlays/{overlay}/state/{key}/history", "getStateHistory",
+              handle_key_history)
+            .about("Show the last values of a key",
+                   "Those that this daemon has seen, if the key is below its history_prefixes.")
+            .answers<control::KeyHistoryView>(),
         Route("PUT /v1/overlays/{overlay}/state/{key}", "putState", Access::publish,
               handle_put_state)
             .about("Write one key of the shared map",

@@ -161,7 +161,8 @@ void add_fields(AnswerFields& to, const control::HistoryEntry& entry) {
     to.add("host", entry.host);
     to.add_optional("zone", entry.zone);
     to.add_optional("service", entry.service);
-    to.add_optional("name", entry.name, {"Of the instance, the condition or the template."});
+    to.add_optional("name", entry.name,
+                    {"Of the instance, the condition, the template or the key."});
     to.add("text", entry.text);
     to.add_optional("reason", entry.reason);
     to.add("count", entry.count,
@@ -341,14 +342,42 @@ Outcome<control::HistoryQuestion> read_history_question(const Call& call) {
     return question;
 }
 
+/// The overlay's thread has the changes of keys. Scripts read the history, so only a request that
+/// names their kind gets them.
+void reply_with_keys(control::Control& control, const CallPointer& call,
+                     control::HistoryQuestion question, control::HistoryView view) {
+    // The other kinds are known also while the overlay does not run.
+    const bool needs_keys = std::ranges::all_of(
+        question.kinds, [](const std::string& kind) { return kind == "key" || kind == "away"; });
+    const std::size_t limit = question.limit++;  // One more shows whether the answer is cut.
+    control.on(
+        call->path_value("overlay"),
+        [question](control::OverlayMap& map) { return map.key_changes(question); },
+        [call, needs_keys, limit,
+         view = std::move(view)](const Outcome<std::vector<control::HistoryEntry>>& keys) mutable {
+            if (!keys && needs_keys) return call->refuse(keys.error());
+            if (keys) {
+                view.entries.insert(view.entries.end(), keys->begin(), keys->end());
+                std::ranges::stable_sort(view.entries, std::greater(),
+                                         &control::HistoryEntry::at_ms);
+            }
+            view.is_cut = view.is_cut || view.entries.size() > limit;
+            view.entries.resize(std::min(view.entries.size(), limit));
+            call->reply(encode(view));
+        });
+}
+
 void handle_history(Service& service, const CallPointer& call) {
     const auto question = read_history_question(*call);
     if (!question) return call->refuse(question.error());
-    read_lists(service, call,
-               [call, asked = *question](control::Services& services) {
-                   call->reply(encode(services.status().history(asked)));
-               },
-               {.is_obstacle_answered = true, .is_partial_answered = true});
+    read_lists(
+        service, call,
+        [&control = service.control(), call, asked = *question](control::Services& services) {
+            control::HistoryView view = services.status().history(asked);
+            if (std::ranges::count(asked.kinds, "key") == 0) return call->reply(encode(view));
+            reply_with_keys(control, call, asked, std::move(view));
+        },
+        {.is_obstacle_answered = true, .is_partial_answered = true});
 }
 
 }  // namespace
@@ -391,7 +420,9 @@ Routes status_routes() {
             .number("since_ms", 0, kNumberMax, "Not before this time, since 1970.")
             .number("until_ms", 0, kNumberMax, "Not after this time.")
             .key("name", "Only of this service or member, and the times when this daemon was away.")
-            .keys("kind", "Only entries of this kind. May be repeated.")
+            .keys("kind",
+                  "Only entries of this kind. May be repeated. Those of the kind key come only if "
+                  "it is named.")
             .number("limit", 1, kHistoryPageMax, "The maximum number of entries. Default: 200.")
             .answers<control::HistoryView>(),
     };

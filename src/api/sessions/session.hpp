@@ -34,7 +34,9 @@ public:
     /// Null unless it is a subscription.
     [[nodiscard]] virtual const control::Backlog* backlog() const { return nullptr; }
     /// The prefix of the keys that it follows.
-    [[nodiscard]] virtual std::optional<std::string> followed_prefix() const { return std::nullopt; }
+    [[nodiscard]] virtual std::optional<std::string> followed_prefix() const {
+        return std::nullopt;
+    }
     /// The id of the instance that it holds; or empty.
     [[nodiscard]] virtual std::string_view held_instance() const { return {}; }
 };

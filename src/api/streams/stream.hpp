@@ -38,7 +38,7 @@ public:
     [[nodiscard]] virtual std::optional<control::ClientView> client() const { return std::nullopt; }
 
     control::ClientProgram program;  ///< Set by the handler, if `client` needs it.
-    Instant heartbeat_at = kNever;  ///< Set by the service.
+    Instant heartbeat_at = kNever;   ///< Set by the service.
 
 protected:
     /// Writes new items while there is room.

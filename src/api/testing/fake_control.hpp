@@ -165,6 +165,12 @@ public:
     Outcome<control::StateEntryView> count_state(const control::CountState&) override {
         return state("", "");
     }
+    Outcome<control::KeyHistoryView> key_history(const std::string& key) override {
+        return control::KeyHistoryView{key, {{.at_ms = 5000, .value = "red", .host = "beta"}}};
+    }
+    std::vector<control::HistoryEntry> key_changes(const control::HistoryQuestion&) override {
+        return {};
+    }
     void await_disk(control::Reply<void> reply) override { reply({}); }
     void change_state_set(control::ChangeStateSet,
                           control::Reply<control::StateEntryView> reply) override {

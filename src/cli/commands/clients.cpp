@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/text.hpp"
+#include "base/text/encoding.hpp"
 #include "cli/daemon_command.hpp"
 
 namespace grapevine::cli {

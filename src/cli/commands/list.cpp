@@ -5,12 +5,12 @@ namespace grapevine::cli {
 /// Each adds the commands of a file in this folder.
 using AddCommands = void(Commands& commands);
 
-AddCommands add_admission, add_agent, add_aggregate, add_clients, add_completion, add_config, add_containers,
-    add_demo, add_dns, add_estimate, add_forget, add_info, add_init, add_invite, add_join, add_keys,
-    add_lab, add_members, add_network, add_operator, add_overlay, add_owners, add_publish,
-    add_query, add_record, add_reload, add_render, add_service, add_sim, add_sql, add_state,
-    add_status, add_subscribe, add_summary, add_token, add_top, add_trace, add_ui, add_version,
-    add_wipe, add_xds;
+AddCommands add_admission, add_agent, add_aggregate, add_clients, add_completion, add_config,
+    add_containers, add_demo, add_dns, add_estimate, add_forget, add_info, add_init, add_invite,
+    add_join, add_keys, add_lab, add_members, add_network, add_operator, add_overlay, add_owners,
+    add_publish, add_query, add_record, add_reload, add_render, add_service, add_sim, add_sql,
+    add_state, add_status, add_subscribe, add_summary, add_token, add_top, add_trace, add_ui,
+    add_version, add_wipe, add_xds;
 
 void add_all(Commands& commands) {
     const auto section = [&](const char* title, std::initializer_list<AddCommands*> members) {

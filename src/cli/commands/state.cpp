@@ -74,6 +74,38 @@ struct StateGet : StateCommand {
     }
 };
 
+std::string versions_table(const json::value& answer, const Paint& paint) {
+    const Show time = [](const json::value& at, const Paint&) {
+        return format_date(number_at(at, "at_ms"));
+    };
+    const Show host = [](const json::value& version, const Paint&) {
+        const std::string name = text_at(version, "host");
+        return safe_text(name.empty() ? text_at(version, "writer") : name);
+    };
+    const Show value = [](const json::value& version, const Paint& colours) {
+        if (truth_at(version, "is_deleted")) return colours(Style::warning, "(deleted)");
+        const std::string encoded = text_at(version, "value_base64");
+        const std::string text =
+            encoded.empty() ? text_at(version, "value") : encoded + " (base64)";
+        if (text.empty()) return colours(Style::dim, "(empty)");
+        return safe_text(text) +
+               (truth_at(version, "is_cut") ? colours(Style::warning, " (cut)") : "");
+    };
+    const json::array& newest_first = items_at(answer, "versions");
+    return table_of(
+        json::array(newest_first.rbegin(), newest_first.rend()),
+        {{"TIME", "", {}, time}, {"HOST", "", {}, host}, {"VALUE", "", {}, value, kFlowing}},
+        paint);
+}
+
+struct StateHistory : StateCommand {
+    using StateCommand::StateCommand;
+
+    Attempt<void> run() override {
+        return print(GV_TRY(remote.get(path() + "/history")), versions_table);
+    }
+};
+
 struct StatePut : StateCommand {
     using StateCommand::StateCommand;
 
@@ -412,6 +444,13 @@ void add_state(Commands& commands) {
   grapevine state put color green
   grapevine state put banner "Back at noon" --ttl 2h
   grapevine state put color red --version 018bcfe568000001)");
+    family.add<StateHistory>("history", "Show the last values of a key, oldest first.", R"(Examples:
+  grapevine state history flags/checkout
+
+It has the last ten values that this daemon has seen, if the key is below `history_prefixes`, by
+default flags/. To undo a change, put the earlier value. This does it for any text:
+  grapevine state history flags/x --json | jq -j '.versions[1].value' |
+    grapevine state put flags/x -)");
     family.add<StateDelete>("delete", "Delete a key on all members.", R"(Examples:
   grapevine state delete color)");
     family.add<StateCount>("count", "Add to a counter.", R"(Examples:

@@ -250,7 +250,7 @@ struct HistoryCommand : OverlayCommand {
     TextOption until{this, "--until TIME", "The same for the end. Default: now.", NotEmpty{}};
     ListOption kinds{this, "--kind KIND", "Only entries of this kind. May be repeated.",
                      Choices{"member", "instance", "condition", "drain", "reconfiguration",
-                             "failover", "away", "outage", "incident"}};
+                             "failover", "away", "outage", "incident", "key"}};
     NumberOption limit{this, "-n,--limit N", "Only the newest entries.", Preset{200},
                        Range{1, 10'000}};
 
@@ -308,6 +308,7 @@ It holds on all hosts, until the member or instance returns.)");
     commands.add<HistoryCommand>("history", "Show what has happened, oldest first.", R"(Examples:
   grapevine history --since 2h
   grapevine history payments --since 7d            of a service or a member
+  grapevine history --kind key                     changes of flags, which are left out otherwise
   grapevine history --kind drain --since '2026-01-31 03:00' --until '2026-01-31 04:00'
 
 Times in which this daemon did not run are always shown.)");

@@ -286,7 +286,8 @@ std::vector<control::Condition> Host::find_conditions() const {
                                          entry.spec.wait_for.value_or(1)),
                              "look at the other hosts, and at the seeds of this overlay"});
         }
-        if (auto loss = entry.log ? entry.log->losses().condition(entry.log->now(), name) : std::nullopt)
+        if (auto loss =
+                entry.log ? entry.log->losses().condition(entry.log->now(), name) : std::nullopt)
             found.push_back(*std::move(loss));
         if (!entry.services) continue;
         entry.services->add_conditions(found);

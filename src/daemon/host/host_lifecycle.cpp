@@ -7,6 +7,7 @@
 #include "api/limits.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/host/lockout.hpp"
+#include "daemon/pump/map/key_recorder.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/gossiperl_settings.hpp"
 #include "daemon/settings/overlay_change.hpp"
@@ -155,6 +156,10 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
         if (entry.is_retired) entry.state = OverlayState::left;
     }
 
+    if (const auto erased = erase_orphaned_key_histories(store_); !erased) {
+        runtime::log::warn("store", "the old values of a removed overlay's keys may remain: {}",
+                           erased.error().message);
+    }
     read_services();
     seed_commands_.configure(config_);
     launcher_.set_bridges();

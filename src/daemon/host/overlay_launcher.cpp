@@ -23,7 +23,8 @@ namespace grapevine::daemon {
 namespace {
 
 /// What the disk has of an overlay. Damaged entries are reported and left out.
-Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string& name) {
+Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string& name,
+                                             const std::vector<std::string>& history_prefixes) {
     const auto report = [&name](std::uint32_t count, std::string_view what) {
         if (count > 0) {
             runtime::log::error("store", "overlay '{}': {} damaged {} were left out", name, count,
@@ -44,6 +45,8 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     report(loaded.damaged_entries, "sessions of clients");
     stored.sessions = std::move(loaded.sessions);
     stored.passed = std::move(loaded.passed);
+    stored.key_history = status::KeyHistory(
+        name, history_prefixes, GV_TRY(store.list(status::KeyHistory::bucket_of(name))));
     stored.name_suffix = GV_TRY(read_name_suffix(store));
     return stored;
 }
@@ -59,6 +62,7 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(store.erase(admission::bucket_of(name)));
     GV_TRY_VOID(erase_services(store, name));
     GV_TRY_VOID(store.erase(status::History::bucket_of(name)));
+    GV_TRY_VOID(erase_key_history(store, name));
     return store.erase(sessions_bucket_of(name));
 }
 
@@ -166,9 +170,11 @@ void OverlayLauncher::open(const std::string& name, Shown reply) {
                    open_native(name, std::move(*kept), *location, opened);
                });
     });
-    disk_.post([&loop = host_.loop, &store = host_.store, name, on_read] {
-        loop.post(
-            [on_read, stored = read_stored(store, name)]() mutable { on_read(std::move(stored)); });
+    disk_.post([&loop = host_.loop, &store = host_.store, name, on_read,
+                prefixes = host_.config.history_prefixes] {
+        loop.post([on_read, stored = read_stored(store, name, prefixes)]() mutable {
+            on_read(std::move(stored));
+        });
     });
 }
 
@@ -229,6 +235,7 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     settings.addresses = location.addresses;
     settings.subnets = location.subnets;
     settings.has_feeds = host_.config.has_feeds;
+    settings.is_ephemeral = host_.config.is_ephemeral;
     const auto groups = parse_groups(*entry.spec.multicast, location.bind);
     if (!groups) return reply(std::unexpected(groups.error()));
     settings.groups = *groups;
@@ -248,10 +255,11 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     launch(
         name,
         [&resolver = host_.resolver, worker = entry.worker, bind = location.bind,
-         settings = std::move(settings), start = std::move(start),
-         clients](OverlayPump::Sinks sinks) mutable -> Outcome<std::unique_ptr<OverlayPump>> {
+         settings = std::move(settings), start = std::move(start), clients,
+         key_history = std::move(stored.key_history)](
+            OverlayPump::Sinks sinks) mutable -> Outcome<std::unique_ptr<OverlayPump>> {
             return Pump::open(*worker, resolver, bind, std::move(settings), std::move(start),
-                              std::move(sinks), std::move(clients));
+                              std::move(sinks), std::move(clients), std::move(key_history));
         },
         std::move(reply));
 }

@@ -24,6 +24,7 @@
 #include "daemon/sql/sql_runner.hpp"
 #include "daemon/store_gate.hpp"
 #include "daemon/workers.hpp"
+#include "status/key_history.hpp"
 #include "storage/overlay_image.hpp"
 #include "storage/state_image.hpp"
 
@@ -47,6 +48,7 @@ public:
         std::vector<storage::Entry> admission;
         std::vector<client::SavedSession> sessions;
         std::optional<PassedEvents> passed;
+        status::KeyHistory key_history{"", {}, {}};
         std::string name_suffix;  ///< See name_suffix.hpp.
     };
     /// All of these outlive the launcher.

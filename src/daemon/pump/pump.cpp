@@ -45,7 +45,8 @@ Pump::Parts::Parts(Pump& pump)
 Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver& resolver,
                                           const Endpoint& bind, overlay::Settings settings,
                                           overlay::Start start, Sinks sinks,
-                                          std::optional<OldClients> clients) {
+                                          std::optional<OldClients> clients,
+                                          status::KeyHistory key_history) {
     std::unique_ptr<Pump> pump(new Pump(loop, resolver, std::move(sinks)));
     runtime::UdpOptions options;
     options.bind = bind;
@@ -74,7 +75,8 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
     });
     pump->writes_ = &pump->write_driver_->writes();
     if (start.image.has_identity) pump->writes_->let_first_writes_fail();
-    pump->starting_ = Starting{bind, std::exchange(start.state.cells, {}), 0, std::move(clients)};
+    pump->starting_ = Starting{bind, std::exchange(start.state.cells, {}), 0, std::move(clients),
+                               std::move(key_history)};
     start.now = loop.now();
     pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),
                                                         std::make_shared<overlay::RecordCache>());
@@ -107,6 +109,7 @@ Outcome<void> Pump::begin(Starting starting) {
     // Identity and incarnation are the first writes. Until they are on the disk, nothing is sent.
     parts_->context.drain_change();
     parts_->context.sync_wall_clock(loop_.now());
+    parts_->recorder.start(std::move(starting.key_history));
     if (const overlay::Settings& settings = overlay_->settings(); !settings.groups.empty()) {
         groups_.emplace(
             loop_, settings.name, starting.bind, settings.groups,
@@ -162,6 +165,7 @@ void Pump::on_timer() {
         auto decided = common_watch_.look(loop_.now(), std::as_const(*overlay_).node());
         if (decided) sinks_.decided(*std::move(decided));
     }
+    parts_->recorder.tick();
     report_conditions();
 }
 

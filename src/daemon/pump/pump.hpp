@@ -46,7 +46,8 @@ public:
     static Outcome<std::unique_ptr<Pump>> open(runtime::Loop& loop, runtime::Resolver& resolver,
                                                const Endpoint& bind, overlay::Settings settings,
                                                overlay::Start start, Sinks sinks,
-                                               std::optional<OldClients> clients);
+                                               std::optional<OldClients> clients,
+                                               status::KeyHistory key_history = {"", {}, {}});
     void start(control::LongTasks::Done done) override;
 
     [[nodiscard]] control::NativeOverlay* native() override { return this; }
@@ -111,6 +112,7 @@ private:
         std::vector<Bytes> cells;  ///< Of the stored map.
         std::size_t restored;
         std::optional<OldClients> clients;
+        status::KeyHistory key_history;
     };
     struct Parts {
         explicit Parts(Pump& pump);
@@ -119,7 +121,8 @@ private:
         EventRequests events;
         NamedQueries named_queries;
         FeedLinks links{context};
-        MapRequests map{context};
+        KeyRecorder recorder{context};
+        MapRequests map{context, recorder};
         QueryRequests queries{context};
         AdminRequests admin{context};
         SnapshotReader snapshots{context, map, admin};

@@ -200,6 +200,7 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"event_duplicates_total", events.duplicates},
         {"event_dropped_wiped_total", events.dropped_wiped},
         {"state_cells", node.state().cells().count()},
+        {"state_keys", node.state().cells().key_count()},
         {"state_bytes", node.state().cells().bytes()},
         {"state_writes_total", node.state().counters().writes},
         {"state_taken_total", node.state().counters().taken},

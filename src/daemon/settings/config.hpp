@@ -113,6 +113,7 @@ struct Config {
     bool is_ephemeral = false;
     bool has_slow_probe = true;
     bool has_feeds = true;
+    std::vector<std::string> history_prefixes;  ///< The keys whose old values are kept.
     std::vector<std::string> check_networks;
     std::uint32_t workers = 1;
     HttpConfig http;

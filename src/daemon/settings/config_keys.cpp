@@ -7,6 +7,7 @@
 #include "api/limits.hpp"
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
+#include "control/limits.hpp"
 #include "daemon/limits.hpp"
 #include "dns/limits.hpp"
 #include "runtime/limits.hpp"
@@ -121,6 +122,10 @@ const OwnKey kDaemonKeys[] = {
         "Whether this host gets and sends busy streams of events over TCP. Without feeds, all its "
         "events travel in datagrams, which takes more processor time.",
         {.default_text = "on", .alone = "on"}),
+    own("history_prefixes", at<&Config::history_prefixes>, KeyType::list, {0, kHistoryPrefixesMax},
+        "This daemon keeps the last ten values of the keys that begin with one of these texts, for "
+        "`grapevine state history`. With [] in the file it keeps none.",
+        {.default_text = "flags/"}),
     own("check_networks", at<&Config::check_networks>, KeyType::list, {0, kCheckNetworksMax},
         "Networks in which applications without the scope admin may have addresses checked, such "
         "as "

@@ -93,6 +93,14 @@ bool CellMap::is_only_addition(Index::const_iterator place) const {
     return ++place == present_.end() || !id_at(*place).starts_with(element);
 }
 
+/// The other cells of a key would be its neighbours.
+bool CellMap::is_only_cell_of_user_key(Index::const_iterator place) const {
+    const std::string_view key = key_in(id_at(*place));
+    if (key.starts_with(".grapevine/")) return false;
+    if (place != present_.begin() && key_in(id_at(*std::prev(place))) == key) return false;
+    return ++place == present_.end() || key_in(id_at(*place)) != key;
+}
+
 void CellMap::change_sizes(const Cell& cell, std::size_t bytes, auto change) {
     const auto apply = [&](Size& size) {
         size = {change(size.cells, std::size_t{1}), change(size.bytes, bytes)};
@@ -120,6 +128,7 @@ void CellMap::add_to_indexes(Handle handle, const Cell& cell) {
     }
     if (const auto end = expiry_of(cell)) expiries_.emplace(*end, handle);
     const auto place = present_.insert(handle).first;
+    if (is_only_cell_of_user_key(place)) ++key_count_;
     if (cell.id.kind != CellKind::element) return;
     SetSummary& set = sets_[cell.id.key];
     ++set.cells_by_stamp[cell.stamp];
@@ -140,6 +149,7 @@ void CellMap::remove_from_indexes(Handle handle, const Cell& cell) {
         if (--set.cells_by_stamp.at(cell.stamp) == 0) set.cells_by_stamp.erase(cell.stamp);
         if (is_only_addition(place) && --set.element_count == 0) sets_.erase(cell.id.key);
     }
+    if (is_only_cell_of_user_key(place)) --key_count_;
     present_.erase(place);
 }
 

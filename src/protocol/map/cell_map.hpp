@@ -89,6 +89,8 @@ public:
 
     [[nodiscard]] const RangeTree& tree() const { return tree_; }
     [[nodiscard]] std::size_t count() const { return present_.size() + tombstones_.size(); }
+    /// The keys of users that are not deleted, with those that have just expired.
+    [[nodiscard]] std::size_t key_count() const { return key_count_; }
     /// All handles are below this. One that is not in use has no bytes.
     [[nodiscard]] std::size_t handle_count() const { return slots_.size(); }
     [[nodiscard]] std::size_t bytes() const { return users_.bytes + services_.bytes; }
@@ -112,6 +114,7 @@ private:
 
     [[nodiscard]] std::optional<Handle> handle_of(std::string_view id) const;
     [[nodiscard]] bool is_only_addition(Index::const_iterator place) const;
+    [[nodiscard]] bool is_only_cell_of_user_key(Index::const_iterator place) const;
     void add_to_indexes(Handle handle, const Cell& cell);
     void remove_from_indexes(Handle handle, const Cell& cell);
     [[nodiscard]] std::string_view id_at(Handle handle) const;
@@ -129,6 +132,7 @@ private:
     std::set<End> deaths_;
     std::set<End> expiries_;
     RangeTree tree_;
+    std::size_t key_count_ = 0;
     Size users_;
     Size services_;
     std::map<MemberId, Size> services_by_writer_;

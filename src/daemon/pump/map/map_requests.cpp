@@ -326,6 +326,7 @@ void MapRequests::list_state(const control::ListState& wanted,
 void MapRequests::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
     using Reason = overlay::Overlay::StateReloaded::Reason;
     const std::string& name = overlay_.settings().name;
+    recorder_.observe_all();
     switch (reloaded.reason) {
         case Reason::copied:
             runtime::log::info("state", "{}: took {} of the shared map", name,
@@ -389,6 +390,7 @@ void MapRequests::note_entry(const std::string& key) {
     if (key.starts_with(control::kReceiptPrefix)) return;
     if (key.starts_with(service::kPrefix))
         return pump_.note(overlay::service_news(overlay_, pump_.loop.now(), key));
+    recorder_.observe(key);
     const auto& node = overlay_.node();
     control::LogItem::State item{key, std::nullopt};
     if (auto entry = node.state().find(node.moment(pump_.loop.now()), key))

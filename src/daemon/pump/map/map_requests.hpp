@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "control/overlay.hpp"
+#include "daemon/pump/map/key_recorder.hpp"
 #include "daemon/pump/map/state_copy.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "daemon/pump/pump_context.hpp"
@@ -20,12 +21,20 @@ namespace grapevine::daemon {
 /// While writes to the disk fail, users' changes are refused.
 class MapRequests final : public control::OverlayMap {
 public:
-    explicit MapRequests(const PumpContext& pump) : pump_(pump) {}
+    MapRequests(const PumpContext& pump, KeyRecorder& recorder)
+        : pump_(pump), recorder_(recorder) {}
 
     [[nodiscard]] Outcome<control::StateEntryView> state(
         const std::string& key, const std::string& elements_after) override;
     void list_state(const control::ListState& wanted,
                     control::Reply<control::StatePage> reply) override;
+    [[nodiscard]] Outcome<control::KeyHistoryView> key_history(const std::string& key) override {
+        return recorder_.history_of(key);
+    }
+    [[nodiscard]] std::vector<control::HistoryEntry> key_changes(
+        const control::HistoryQuestion& question) override {
+        return recorder_.changes(question);
+    }
     Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override;
     void load_state(control::LoadState wanted, control::Reply<void> reply) override;
     Outcome<void> erase_state(const std::string& key, std::optional<Stamp> expected) override;
@@ -65,6 +74,7 @@ private:
     void note_large_set();
 
     const PumpContext& pump_;
+    KeyRecorder& recorder_;
     overlay::Overlay& overlay_ = pump_.overlay;
     WriteStep rest_of_change_;            ///< For the `when_written` that follows the change.
     std::set<std::string> changed_sets_;  ///< Large sets with changes not yet reported.

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "control/state.hpp"
+#include "control/status.hpp"
+#include "storage/batch.hpp"
+
+namespace grapevine::status {
+
+/// The last values that this daemon has seen of the keys below some prefixes.
+///
+/// Its driver shows it what a key is now, after each change and for all keys after a start. It
+/// records what differs from the newest version. So the value before a key's first change is known,
+/// and a tool that writes the same value every hour displaces nothing.
+///
+/// The bucket `key-history/OVERLAY` has one row with a checksum for each key. A row names the
+/// member that recorded it. Earlier releases do not know the bucket, but they erase the identity
+/// when they remove the overlay, and so the rows of another member are dropped.
+///
+/// Bounds: kKeyVersionsMax, kKeyVersionBytesMax and kKeyHistoryBytesMax.
+class KeyHistory {
+public:
+    /// The bucket that names the overlays which have a history.
+    static constexpr const char* kIndexBucket = "key-histories";
+    [[nodiscard]] static std::string bucket_of(const std::string& overlay) {
+        return "key-history/" + overlay;
+    }
+
+    /// Drops the stored rows that are damaged, or are not below `prefixes`.
+    KeyHistory(std::string overlay, std::vector<std::string> prefixes,
+               const std::vector<storage::Entry>& stored);
+    /// The first call. Drops the rows that another member has recorded.
+    void start(MemberId self);
+
+    [[nodiscard]] const std::vector<std::string>& prefixes() const { return prefixes_; }
+    [[nodiscard]] bool covers(std::string_view key) const;
+    /// Whether a further key with the longest value displaces none.
+    [[nodiscard]] bool has_room() const;
+
+    /// `present` has the whole value; this sets its hash and cuts it. Only for a covered key.
+    void observe(const std::string& key, control::KeyVersion present);
+    /// Removes the older versions below the prefix, and ignores such versions from now on.
+    void wipe(const std::string& prefix, std::int64_t before_ms);
+    /// The writes that make the disk equal to this. Often there are none.
+    [[nodiscard]] storage::Batch take_writes();
+
+    /// The newest first.
+    [[nodiscard]] std::vector<control::KeyVersion> versions_of(const std::string& key) const;
+    [[nodiscard]] std::optional<std::string> key_after(const std::string& key) const;
+    struct Change {
+        const std::string* key;
+        const control::KeyVersion* version;
+    };
+    /// The newest first. They are valid until the next input.
+    [[nodiscard]] std::vector<Change> changes(const control::HistoryQuestion& question) const;
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
+    struct Row {
+        MemberId recorder;
+        std::vector<control::KeyVersion> versions;  ///< The newest first.
+    };
+
+private:
+    /// The only way to change a row. One without versions is erased.
+    void replace(const std::string& key, Row row);
+
+    std::string overlay_;
+    std::vector<std::string> prefixes_;
+    MemberId self_;
+    std::map<std::string, Row> rows_;
+    std::set<std::pair<std::int64_t, std::string>> by_last_change_;
+    std::size_t bytes_ = 0;
+    std::map<std::string, std::int64_t> wiped_before_ms_;  ///< By prefix.
+    std::set<std::string> unsaved_;
+    bool is_indexed_ = false;
+};
+
+/// The line of the timeline for one change.
+[[nodiscard]] control::HistoryEntry history_entry_of(const std::string& key,
+                                                     const control::KeyVersion& version);
+
+}  // namespace grapevine::status

@@ -1,0 +1,133 @@
+#include "status/key_history.hpp"
+
+#include <gtest/gtest.h>
+
+#include "control/limits.hpp"
+
+namespace grapevine::status::key_history_test {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+struct KeyHistoryTest : ::testing::Test {
+    KeyHistoryTest() { history.start(MemberId(1)); }
+
+    void put(const std::string& key, std::string value) {
+        history.observe(key, {.at_ms = ++now_ms, .value = std::move(value), .host = "beta"});
+    }
+    [[nodiscard]] Texts values(const std::string& key) const {
+        Texts all;
+        for (const auto& version : history.versions_of(key))
+            all.push_back(version.is_deleted ? "(deleted)" : version.value);
+        return all;
+    }
+    void save() {
+        for (const storage::Write& write : history.take_writes().writes) {
+            if (write.bucket != KeyHistory::bucket_of("prod")) continue;
+            std::erase_if(disk, [&](const auto& entry) { return entry.key == write.key; });
+            if (write.value) disk.push_back({write.key, *write.value});
+        }
+    }
+    void restart(MemberId self = MemberId(1), Texts prefixes = {"flags/"}) {
+        save();
+        history = KeyHistory("prod", std::move(prefixes), disk);
+        history.start(self);
+    }
+
+    std::int64_t now_ms = 1000;
+    std::vector<storage::Entry> disk;
+    KeyHistory history{"prod", {"flags/"}, {}};
+};
+
+TEST_F(KeyHistoryTest, it_keeps_changes_and_deletions_through_a_restart_but_no_repetition) {
+    history.observe("flags/never", {.is_deleted = true});
+    for (const char* value : {"on", "on", "", "off"}) put("flags/a", value);
+    history.observe("flags/a", {.at_ms = ++now_ms, .is_deleted = true});
+    restart();
+    EXPECT_EQ(values("flags/a"), (Texts{"(deleted)", "off", "", "on"}));
+    EXPECT_EQ(values("flags/never"), Texts());
+    history.observe("flags/a", {.at_ms = ++now_ms, .is_deleted = true});
+    EXPECT_TRUE(history.take_writes().writes.empty());
+}
+
+TEST_F(KeyHistoryTest, a_busy_key_displaces_only_its_own_values) {
+    put("flags/calm", "on");
+    for (int count = 0; count < 5000; ++count)
+        put("flags/busy", std::to_string(count) + std::string(kKeyVersionBytesMax, ' '));
+    EXPECT_EQ(values("flags/busy").size(), kKeyVersionsMax);
+    EXPECT_TRUE(values("flags/busy").back().starts_with("4990 "));
+    EXPECT_EQ(values("flags/calm"), Texts{"on"});
+}
+
+TEST_F(KeyHistoryTest, a_long_value_is_cut_between_characters_and_its_end_still_counts) {
+    const std::string longest(kKeyVersionBytesMax, 'x');
+    put("flags/a", longest);
+    EXPECT_FALSE(history.versions_of("flags/a").front().is_cut);
+    put("flags/a", longest + "1");
+    put("flags/a", longest + "2");
+    put("flags/a", longest.substr(1) + "\u00e9");
+    restart();
+    EXPECT_EQ(values("flags/a"), (Texts{longest.substr(1), longest, longest, longest}));
+    EXPECT_TRUE(history.versions_of("flags/a").front().is_cut);
+}
+
+TEST_F(KeyHistoryTest, when_it_is_full_the_key_that_has_not_changed_for_longest_goes) {
+    const std::string longest(kKeyVersionBytesMax, 'x');
+    put("flags/first", "on");
+    put("flags/second", longest);
+    for (int count = 0; history.has_room(); ++count) put("flags/" + std::to_string(count), longest);
+    put("flags/first", "off");
+    EXPECT_EQ(values("flags/second").size(), 1U);
+    put("flags/one-more", longest);
+    put("flags/two-more", longest);
+    EXPECT_LE(history.bytes(), kKeyHistoryBytesMax);
+    EXPECT_EQ(values("flags/second"), Texts());
+    EXPECT_EQ(values("flags/first"), (Texts{"off", "on"}));
+}
+
+TEST_F(KeyHistoryTest, a_wipe_removes_the_older_values_below_its_prefix_from_the_disk) {
+    put("flags/secret/a", "old");
+    put("flags/secret/b", "old");
+    put("flags/other", "old");
+    put("flags/secret/a", "new");
+    save();
+    history.wipe("flags/secret/", now_ms);
+    history.observe("flags/secret/b", {.at_ms = now_ms - 1, .value = "not swept yet"});
+    restart();
+    EXPECT_EQ(values("flags/secret/a"), Texts{"new"});
+    EXPECT_EQ(values("flags/other"), Texts{"old"});
+    EXPECT_EQ(disk.size(), 2U);
+}
+
+TEST_F(KeyHistoryTest, rows_that_are_damaged_or_of_another_prefix_or_member_are_erased) {
+    for (const char* key : {"flags/a", "flags/b", "flags/bad"}) put(key, "on");
+    save();
+    disk.back().value.back() ^= 1U;
+    restart(MemberId(1), {"flags/b"});
+    save();
+    ASSERT_EQ(disk.size(), 1U);
+    EXPECT_EQ(values("flags/b"), Texts{"on"});
+    restart(MemberId(2));
+    save();
+    EXPECT_TRUE(disk.empty());
+}
+
+TEST_F(KeyHistoryTest, the_changes_of_all_keys_are_listed_newest_first) {
+    put("flags/a", "1");
+    put("flags/b", "two\nlines");
+    put("flags/a", "\xff\xfe");
+    const auto texts = [&](const control::HistoryQuestion& question) {
+        Texts all;
+        for (const auto& [key, version] : history.changes(question))
+            all.push_back(history_entry_of(*key, *version).text);
+        return all;
+    };
+    EXPECT_EQ(texts({.limit = 2}), (Texts{"flags/a was set to bytes that are no text on beta",
+                                          "flags/b was set to 'two lines' on beta"}));
+    EXPECT_EQ(texts({.until_ms = now_ms - 1, .name = "flags/a"}),
+              Texts{"flags/a was set to '1' on beta"});
+    EXPECT_EQ(texts({.since_ms = now_ms, .name = "beta"}).size(), 1U);
+}
+
+}  // namespace
+}  // namespace grapevine::status::key_history_test
