@@ -86,6 +86,31 @@ describe("opening", () => {
     await page.getByText("0.00 s · paused").waitFor();
   });
 
+  test("a chosen experiment plays its opening, and a link without actions gets none", async () => {
+    const page = await lab("experiment=detection&members=12");
+    await page.waitForURL(/seed=/);
+    expect(await address(page)).not.toContain("actions");
+    for (const [experiment, words] of [["group", "the network splits"], ["service", "crashes after"], ["story", "starts again"],
+      ["detection", "Member 1 dies after 3 s"]] as const) {
+      await page.getByRole("combobox", { name: "Experiment" }).selectOption(experiment);
+      await page.waitForURL(new RegExp(`experiment=${experiment}.*seed=.*actions=`));
+      await page.getByText(words).waitFor();
+      await expect.poll(() => frame(page)).toBeGreaterThan(0);
+    }
+    await setSpeed(page, 1);
+    await page.getByText(/member 1 .*dead/i).first().waitFor();
+  });
+
+  test("the opening follows the number of members", async () => {
+    const page = await lab("experiment=detection&members=30");
+    await page.getByRole("combobox", { name: "Experiment" }).selectOption("group");
+    await page.waitForURL(/partition:0-10;/);
+    await unfold(page, "Settings");
+    await page.getByLabel("Members", { exact: true }).and(page.locator("input")).first().fill("6");
+    await page.keyboard.press("Tab");
+    await page.waitForURL(/members=6&.*partition:0-2;/);
+  });
+
   test.each([[kRumor, "no-preference"], ["", "reduce"]] as const)("the link '%s' waits, with motion set to %s", async (link, reducedMotion) => {
     const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${link}`, { reducedMotion });
     open.push(seen);

@@ -12,6 +12,7 @@ import {
   comparedSettings, experimentOf, moveToExperiment, pageLink, readLink, runLink, settingProblem, type LabLink,
   type LinkSettings,
 } from "./link";
+import { hasOnlyOpening, withOpening } from "./opening";
 import type { Action, ActionName, Catalogue, ExperimentDescription } from "./protocol";
 import { LabPlayer, type OpenSocket } from "./player";
 
@@ -21,6 +22,10 @@ export type Tool = "select" | "rumor" | "kill" | "restart" | "partition" | "clog
 export const kClogMs = 5_000;
 /** Delay after a change of a setting, so that several changes start one run. */
 const kRestartDelayMs = 250;
+/** A round of 200 ms then lasts a second, so that the eye can follow it. */
+const kSlowSpeed = 0.2;
+/** These experiments would be over in a few seconds. */
+const kSlowExperiments = ["rumor", "average"];
 
 export class Bench {
   readonly link = signal<LabLink>({ settings: {}, compare: null });
@@ -93,7 +98,10 @@ export class Bench {
   }
 
   setSetting(name: string, text: string): void {
-    const settings = { ...this.link.value.settings, [name]: text };
+    const [experiment, before] = [this.experiment.value, this.link.value.settings];
+    let settings = { ...before, [name]: text };
+    // The old opening may name a member or a moment that the new run does not have.
+    if (experiment !== undefined && hasOnlyOpening(experiment, before)) settings = withOpening(experiment, settings);
     this.changeLink({ ...this.link.value, settings }, name, text);
   }
 
@@ -113,13 +121,19 @@ export class Bench {
   setExperiment(name: string): void {
     const experiment = this.catalogue.experiments.find((each) => each.name === name);
     if (experiment === undefined) return;
-    const settings = moveToExperiment(experiment, this.link.value.settings);
+    const settings = withOpening(experiment, moveToExperiment(experiment, this.link.value.settings));
     this.link.value = { settings, compare: null };
     this.selected.value = -1;
     this.tool.value = "select";
     // A speed that suits a rumor is too slow for a minute of failure detection.
     this.each((player) => player.setSpeed(1));
     this.startAgain();
+  }
+
+  /** Plays the run that is starting, unless the reader's system asks for reduced motion. */
+  playUnasked(): void {
+    if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
+    this.first?.playWhenStarted(kSlowExperiments.includes(this.experimentName) ? kSlowSpeed : 1);
   }
 
   forgetActions(): void {

@@ -32,6 +32,7 @@ const kCharts = {
     title: "Suspicions and false deaths", yTitle: "number",
     points: { suspicions: "suspicions", false_deaths: "false deaths" },
   },
+  requests: { title: "Requests of the client", yTitle: "number", points: { requests: "all", failed_requests: "failed" } },
 } satisfies Record<string, ChartDescription>;
 
 export type CurvesName = keyof typeof kCharts;
@@ -50,6 +51,8 @@ const kChartsOf: Record<string, readonly ChartName[]> = {
   sync: ["different", "messages", "bytes"],
   average: ["variance", "messages", "bytes"],
   group: ["joined", "infected", "verdicts", "bytes"],
+  story: ["detection", "messages", "bytes"],
+  service: ["requests", "messages", "bytes"],
 };
 
 /** The theory's curve is shown at least this far. */

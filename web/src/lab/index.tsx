@@ -16,9 +16,6 @@ import { Notes, Summary } from "./summary";
 import { ResidueSweep } from "./sweep_view";
 import { Transport } from "./transport";
 
-/** A round of the first experiment then lasts a second, so that the eye can follow it. */
-const kOpeningSpeed = 0.2;
-
 /** Keeps the run in the address, for reload and bookmarks. */
 function followAddress(link: string): void {
   history.replaceState(null, "", `${location.pathname}${location.search}#/lab?${link}`);
@@ -33,7 +30,7 @@ function Page({ link, things }: { link: string; things: Catalogue }) {
   useEffect(() => {
     bench.openLink(link);
     // The link of a certain run waits at its start, so that a class can predict or interfere first.
-    if (link === "" && !matchMedia("(prefers-reduced-motion: reduce)").matches) bench.first?.playWhenStarted(kOpeningSpeed);
+    if (link === "") bench.playUnasked();
   }, [bench, link]);
   const hasResidue = bench.experiment.value?.settings.some((each) => each.name === "k") ?? false;
   const charts = chartNamesOf(bench.experimentName);

@@ -3,6 +3,7 @@
 import { Checkbox, Choice, Form } from "../common/form";
 import type { Bench } from "./bench";
 import { settingOf } from "./link";
+import { openingText } from "./opening";
 import type { ExperimentDescription, SettingDescription, SettingValue } from "./protocol";
 
 /** Choices with longer titles have the whole width. */
@@ -85,11 +86,20 @@ function otherValue({ type, choices = [], default: usual, max = Infinity }: Sett
 export function ExperimentChoice({ bench }: { bench: Bench }) {
   const experiment = bench.experiment.value;
   if (experiment === undefined) return null;
+  const opening = openingText(experiment, bench.link.value.settings);
+  const choose = (name: string) => {
+    bench.setExperiment(name);
+    bench.playUnasked();
+  };
   return (
     <div class="card stack">
-      <Choice label="Experiment" value={experiment.name} onChoose={(name) => bench.setExperiment(name)}
+      <Choice label="Experiment" value={experiment.name} onChoose={choose}
         options={bench.catalogue.experiments.map((each) => [each.name, each.title] as const)} />
       <p class="quiet">{experiment.about}</p>
+      {opening !== "" && <p>{opening}</p>}
+      {experiment.name === "detection" && (
+        <p>To kill a member yourself, open <em>Interfere</em>, choose <em>Kill</em>, and click the member.</p>
+      )}
     </div>
   );
 }

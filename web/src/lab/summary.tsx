@@ -36,6 +36,8 @@ const kSummaryTitles: Record<string, string> = {
   different: "Differing entries",
   false_deaths: "False deaths",
   suspicions: "Suspicions",
+  requests: "Requests",
+  failed_requests: "Failed requests",
 };
 
 export function Mark({ shape, colour }: { shape: Shape; colour: string }) {
