@@ -97,8 +97,8 @@ function NativeFacts({ store, overlay }: { store: OverlayStore; overlay: Overlay
       <dt>Publishing</dt><dd><Pressure {...overlay} /></dd>
       <dt>Events</dt>
       <dd>
-        sent by {overlay.dissemination}; {bytesText(overlay.counters["retained_event_bytes"] ?? 0)} kept for members
-        that were unreachable
+        sent by {overlay.dissemination}; {bytesText(overlay.counters["retained_event_bytes"] ?? 0)} of recent events
+        are kept, in case a member asks for them
         <div class="quiet">{count("event_gaps_total", "gap")}, {count("event_requests_total", "request")} for missing events</div>
       </dd>
       <dt>Encryption</dt><dd>{overlay.cipher}, keys {overlay.key_ids.join(", ")}</dd>
