@@ -254,11 +254,21 @@ test("while the daemon is stopped, pages open that were not open before", async 
   await page.getByText("The daemon has not answered since").waitFor();
   await page.getByRole("link", { name: "Members", exact: true }).click();
   await page.getByRole("row", { name: /cph-00001/ }).waitFor();
-  for (const [link, name] of [["Services", "Services"], ["State", "Shared map"], ["Overlays", "Overlays"]] as const) {
+  for (const [link, name] of [["Services", "Services"], ["Key-value store", "Key-value store"], ["Overlays", "Overlays"]] as const) {
     await page.getByRole("link", { name: link, exact: true }).click();
     await page.getByRole("heading", { name, level: 1 }).waitFor();
   }
   await seen.close();
+});
+
+test("of 101 programs, the page Events shows the worst 100", async () => {
+  const fake = await fakeOf(3);
+  fake.clients = Array.from({ length: 101 }, (_, index) => ({ kind: "session", pid: index + 1, user: 0, is_dashboard: false,
+    topics: ["orders.*"], prefixes: [], behind_items: 0, behind_ms: 0, missed_events: 0 }));
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/events");
+  await seen.page.getByText("These are the worst 100 of 101 programs.").waitFor();
+  expect(await seen.page.locator(".clients tbody tr").count()).toBe(100);
+  await closeClean(seen);
 });
 
 test("a gossiperl overlay lists deaths and returns from the stream", async () => {

@@ -49,7 +49,7 @@ test("a link works in an open tab and keeps its target; all tabs log in and out 
 
   await page.goto(`${bed.server.url}/ui/${first}&to=/o/demo/state?prefix=a.b`);
   await page.getByText("The login link was already used").waitFor();
-  await heading(page, "Shared map");
+  await heading(page, "Key-value store");
   expect(await page.getByLabel("Keys that start with").inputValue()).toBe("a.b");
 
   const { token } = await page.evaluate(() => JSON.parse(localStorage.getItem("grapevine.token")!) as { token: string });

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import type { History, Member, Overlay, OverlayStatus, Topology, Trace } from "../../src/daemon/openapi.ts";
+import type { Client, History, Member, Overlay, OverlayStatus, Topology, Trace } from "../../src/daemon/openapi.ts";
 import { kPatienceMs, until } from "./daemons.ts";
 import { listen, serveDist, type PageServer } from "./page_server.ts";
 
@@ -95,6 +95,7 @@ export class FakeDaemon {
   /** Fields that replace those of a quiet overlay. */
   trouble: Partial<OverlayStatus> = {};
   history: Partial<History> = {};
+  clients: Client[] = [];
   /** The answer to every statement of SQL. */
   rows: (string | number)[][] = [];
   private readonly sockets = new Set<Duplex>();
@@ -158,6 +159,7 @@ export class FakeDaemon {
       case "/v1/health": return {};
       case "/v1/overlays/big/status": return this.overlay.protocol === "gossiperl" ? null : this.status();
       case "/v1/overlays/big/history": return { now_ms: Date.now(), complete_since_ms: 0, is_cut: false, entries: [], ...this.history };
+      case "/v1/overlays/big/clients": return { clients: this.clients };
       case "/v1/overlays": return { overlays: [this.overlay] };
       case "/v1/info": return { version: "0", node_name: "fake", uptime_ms: 1, resident_bytes: 1, overlays: 1, is_ready: true };
       case "/v1/overlays/big": return { ...this.overlay, counters: this.counters() };

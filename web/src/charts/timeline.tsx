@@ -8,8 +8,8 @@ import "./charts.css";
 
 export const kLanes = {
   incident: "Incidents", outage: "Outages", member: "Members", instance: "Instances", condition: "Conditions",
-  drain: "Drains", failover: "Failovers", reconfiguration: "Reconfigurations",
-} satisfies Partial<Record<HistoryEntry["kind"], string>>;
+  drain: "Drains", failover: "Failovers", reconfiguration: "Reconfigurations", key: "Keys",
+} satisfies Record<Exclude<HistoryEntry["kind"], "away">, string>;
 
 /** In pixels. Marks of one lane that are nearer become one. */
 const kMarkGap = 14;

@@ -11,7 +11,7 @@ export const kOverlayPages = {
   services: "Services",
   members: "Members",
   events: "Events",
-  state: "State",
+  state: "Key-value store",
   aggregates: "Aggregates",
   queries: "Queries",
   sql: "SQL",
@@ -79,6 +79,11 @@ export function parseRoute(hash: string): Route {
 export function overlayAddress(overlay: string, part: OverlayPage = "overview", entry = ""): string {
   const parts = part === "overview" ? [overlay] : entry === "" ? [overlay, part] : [overlay, part, entry];
   return `#/o/${parts.map((each) => encodeURIComponent(each)).join("/")}`;
+}
+
+/** The address of the history of a key. The list below it shows the keys that start with `prefix`. */
+export function keyAddress(overlay: string, key: string, prefix = ""): string {
+  return `${overlayAddress(overlay, "state")}?${new URLSearchParams(prefix === "" ? { key } : { prefix, key }).toString()}`;
 }
 
 export const route = signal<Route>(parseRoute(typeof location === "undefined" ? "" : location.hash));

@@ -118,9 +118,12 @@ function anyOf(...signals: AbortSignal[]): AbortSignal {
   return controller.signal;
 }
 
-/** Sends the token as a subprotocol, because addresses are logged. */
+/**
+ * Sends the token as a subprotocol, because addresses are logged. A browser may freeze a hidden tab,
+ * so `grapevine.dashboard` tells the daemon not to warn of the events that this page loses.
+ */
 export function openSocket(path: string): WebSocket {
   return new WebSocket(daemonUrl(path).replace(/^http/, "ws"), [
-    "grapevine.v1", `grapevine.token.${session.value?.token ?? ""}`,
+    "grapevine.v1", "grapevine.dashboard", `grapevine.token.${session.value?.token ?? ""}`,
   ]);
 }

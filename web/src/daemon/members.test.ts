@@ -109,6 +109,13 @@ test("a rate is the change of a counter per second", () => {
   expect(rates.columns(["sent_bytes"])[1]).toEqual([300]);
 });
 
+test("a recent rate is the mean of the newest known samples", () => {
+  const rates = new Rates();
+  expect(rates.recent("sent_bytes", 3)).toBeNull();
+  [0, 900, 910, 0, 30].forEach((sent_bytes_total, second) => rates.add(second * 1_000, { sent_bytes_total }));
+  expect(rates.recent("sent_bytes", 3)).toBe(20);
+});
+
 test("a restart of the daemon and a pause are gaps, not spikes", () => {
   const rates = new Rates();
   rates.add(0, { sent_bytes_total: 5_000 });

@@ -549,6 +549,22 @@ export interface components {
             duplicates: number;
             repairs: number;
         };
+        Client: {
+            kind: "session" | "stream" | "websocket";
+            pid?: number;
+            user?: number;
+            token?: string;
+            address?: string;
+            is_dashboard: boolean;
+            topics: string[];
+            prefixes: string[];
+            behind_items: number;
+            behind_ms: number;
+            missed_events: number;
+        };
+        Clients: {
+            clients: components["schemas"]["Client"][];
+        };
         StatePage: {
             entries: components["schemas"]["StateEntry"][];
             next: string | null;
@@ -570,6 +586,20 @@ export interface components {
             consul_flags?: {
                 [key: string]: string;
             };
+        };
+        KeyVersion: {
+            at_ms: number;
+            is_deleted: boolean;
+            type: "value" | "counter" | "set";
+            value?: string;
+            value_base64?: string;
+            is_cut: boolean;
+            writer?: string;
+            host?: string;
+        };
+        KeyHistory: {
+            key: string;
+            versions: components["schemas"]["KeyVersion"][];
         };
         StateChange: {
             value?: string;
@@ -878,8 +908,8 @@ export interface components {
         };
         HistoryEntry: {
             at_ms: number;
-            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away" | "failover" | "outage" | "incident";
-            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished" | "failed_over" | "failed_back" | "down" | "up" | "opened" | "closed";
+            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away" | "failover" | "outage" | "incident" | "key";
+            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished" | "failed_over" | "failed_back" | "down" | "up" | "opened" | "closed" | "written" | "deleted";
             severity: "info" | "warning" | "error";
             host: string;
             zone?: string;
@@ -1455,9 +1485,13 @@ export type SocketReply = components['schemas']['SocketReply'];
 export type TraceNode = components['schemas']['TraceNode'];
 export type MemberName = components['schemas']['MemberName'];
 export type Trace = components['schemas']['Trace'];
+export type Client = components['schemas']['Client'];
+export type Clients = components['schemas']['Clients'];
 export type StatePage = components['schemas']['StatePage'];
 export type StateLoadEntry = components['schemas']['StateLoadEntry'];
 export type StateLoad = components['schemas']['StateLoad'];
+export type KeyVersion = components['schemas']['KeyVersion'];
+export type KeyHistory = components['schemas']['KeyHistory'];
 export type StateChange = components['schemas']['StateChange'];
 export type ServiceSummary = components['schemas']['ServiceSummary'];
 export type ServiceList = components['schemas']['ServiceList'];

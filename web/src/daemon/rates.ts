@@ -44,6 +44,12 @@ export class Rates {
     this.samples.push({ at_ms, rates });
   }
 
+  /** The mean of the newest `count` samples; null if none of them is known. */
+  recent(name: RateName, count: number): number | null {
+    const known = this.samples.toArray().slice(-count).flatMap((sample) => sample.rates[name] ?? []);
+    return known.length === 0 ? null : known.reduce((sum, rate) => sum + rate) / known.length;
+  }
+
   /** For uPlot: a row of seconds since 1970, then one row per name. */
   columns(names: readonly RateName[]): (number | null)[][] {
     const rows = this.samples.toArray();

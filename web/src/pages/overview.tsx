@@ -21,7 +21,7 @@ function Triage({ store }: { store: OverlayStore }) {
   const hasSide = status.drains.length + status.failovers.length + status.services.length > 0;
   return (
     <>
-      <Verdict status={status} />
+      <Verdict store={store} status={status} />
       {(hasSide || !status.is_ok) && (
         <div class={hasSide && !status.is_ok ? "triage troubled" : "triage"}>
           <Problems store={store} problems={status.problems} total={status.problem_count} />

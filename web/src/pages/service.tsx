@@ -168,7 +168,7 @@ export default function ServicePage({ store, route: { entry: name } }: PagePrope
       )}
       {isKnown && <AvailabilityCard key={value.state.name} store={store} service={value.state} />}
       {value !== null && value.rows.length > 0 && <Instances store={store} all={value.rows} />}
-      <HistoryCard store={store} subject={name} />
+      <HistoryCard store={store} subject={name} hasKeys={false} />
     </div>
   );
 }

@@ -1,15 +1,16 @@
-// The map that all members share: find keys by prefix, write and delete them.
+// The map that all members share: find keys by prefix, write and delete them, and see their earlier values.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { confirmAndDo, FormDialog } from "../common/dialog";
 import { Choice, TextArea, TextField } from "../common/form";
 import type { PageProperties } from "../common/page";
-import { filter } from "../common/router";
+import { filter, keyAddress } from "../common/router";
 import { counted, listOf, momentText, valueText } from "../common/words";
 import { asMessage } from "../daemon/client";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
 import type { StateEntry, StatePage } from "../daemon/openapi";
 import { LongTable, type Column } from "../drawing/long_table";
+import { KeyHistoryCard } from "../parts/key_history_card";
 
 const kPageEntries = 500;
 /** The page shows no more keys. A longer prefix shows the others. */
@@ -132,9 +133,11 @@ function remove(store: OverlayStore, key: string, onDone: () => void): void {
   confirmAndDo(question, `${key} is deleted.`, () => store.request("DELETE", ["state", key]).then(onDone));
 }
 
-function columnsOf(store: OverlayStore, onEdit: (entry: StateEntry) => void, onDone: () => void): Column<StateEntry>[] {
+function columnsOf(store: OverlayStore, prefix: string, onEdit: (entry: StateEntry) => void,
+                   onDone: () => void): Column<StateEntry>[] {
   return [
-    { key: "key", title: "Key", width: "2fr", cell: (entry) => <span class="mono">{entry.key}</span> },
+    { key: "key", title: "Key", width: "2fr",
+      cell: ({ key }) => <a class="mono" href={keyAddress(store.name, key, prefix)} title="Show the earlier values">{key}</a> },
     { key: "type", title: "Type", width: "5.5rem", isExtra: true, cell: (entry) => entry.type },
     { key: "value", title: "Value", width: "3fr", cell: (entry) => entryText(entry) },
     { key: "writer", title: "Written by", width: "1.2fr", isExtra: true,
@@ -156,13 +159,14 @@ function columnsOf(store: OverlayStore, onEdit: (entry: StateEntry) => void, onD
 
 export default function State({ store }: PageProperties) {
   const [prefix, setPrefix] = filter("prefix");
+  const [chosen, setChosen] = filter("key");
   const [edited, setEdited] = useState<StateEntry | "new" | null>(null);
   const { entries, next, problem, more, again } = useEntries(store, prefix);
   void store.membersVersion.value;
   return (
     <div class="full-height">
       <div class="row title">
-        <h1>Shared map</h1>
+        <h1>Key-value store</h1>
         <TextField label="Keys that start with" class="quiet" type="search" value={prefix} onText={setPrefix} />
         <span class="quiet" role="status">{counted(entries.length, "key")}{next !== null ? ", and more" : ""}</span>
         {next !== null && <button type="button" onClick={more}>Show more</button>}
@@ -170,7 +174,8 @@ export default function State({ store }: PageProperties) {
         {may("publish") && <button type="button" class="primary" onClick={() => setEdited("new")}>Write a key …</button>}
       </div>
       <p class="problem" role="alert">{problem}</p>
-      <LongTable label="Keys" columns={columnsOf(store, setEdited, again)} rows={entries} idOf={(entry) => entry.key}
+      {chosen !== "" && <KeyHistoryCard key={chosen} store={store} name={chosen} onClose={() => setChosen("")} />}
+      <LongTable label="Keys" columns={columnsOf(store, prefix, setEdited, again)} rows={entries} idOf={(entry) => entry.key}
         onOpen={setEdited} empty="No keys." />
       {edited !== null && (
         <WriteKey store={store} entry={edited === "new" ? null : edited} onClose={() => setEdited(null)} onDone={again} />

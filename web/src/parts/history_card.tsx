@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { kLanes, Timeline, toneOf } from "../charts/timeline";
 import { Choice, TextField } from "../common/form";
-import { choiceFilter, filter, overlayAddress } from "../common/router";
+import { choiceFilter, filter, keyAddress, overlayAddress } from "../common/router";
 import { ageText, dayText, momentText, timeText } from "../common/words";
 import type { Change } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
@@ -20,13 +20,19 @@ const kListedMore = 100;
 const kAxisMinMs = 15_000;
 /** What renderers announce does not change the status: docs/reference/render.md. */
 const kReconfigurationTopics = ["render.template.*", "render.handler.*"];
+/**
+ * The default of `history_prefixes`. Changes below other prefixes appear with the next regular
+ * request, because following all keys would send every write of a busy store to the browser.
+ */
+const kFollowedPrefixes = ["flags/"];
 
 interface Wanted {
   span_ms: number;
   /** 0: now. */
   until_ms: number;
   name: string;
-  kind: string;
+  /** Separated by spaces. The daemon sends the kind `key` only to a request that names it. */
+  kinds: string;
 }
 
 /** The nearest event of the history for each change in the stream. */
@@ -46,10 +52,10 @@ function historyOf(changes: readonly Change[], { span_ms, name }: Wanted, now_ms
 
 async function load(store: OverlayStore, wanted: Wanted, signal: AbortSignal): Promise<History> {
   if (store.isGossiperl) return historyOf(store.table.changes.toArray(), wanted, Date.now());
-  const { span_ms, until_ms, name, kind } = wanted;
+  const { span_ms, until_ms, name, kinds } = wanted;
   const query = { since_ms: Math.max(0, (until_ms || store.now()) - span_ms), until_ms: until_ms || undefined, name,
     // Without the times in which the daemon was away, a gap would look like peace.
-    kind: kind === "" ? [] : [kind, "away"], limit: kEntriesMax };
+    kind: [...kinds.split(" "), "away"], limit: kEntriesMax };
   return await store.request<History>("GET", ["history"], { query, signal });
 }
 
@@ -63,9 +69,14 @@ export function remarkOf({ kind, event, reason = "", count, at_ms, last_at_ms }:
   return [why, span].filter((part) => part !== "").join(" · ");
 }
 
+function addressOf(overlay: string, { kind, name = "", service, host }: HistoryEntry): string {
+  if (kind === "key") return keyAddress(overlay, name);
+  return service === undefined ? overlayAddress(overlay, "members", host) : overlayAddress(overlay, "services", service);
+}
+
 function Entry({ overlay, entry }: { overlay: string; entry: HistoryEntry }) {
-  const { at_ms, kind, service, host, text } = entry;
-  const address = service === undefined ? overlayAddress(overlay, "members", host) : overlayAddress(overlay, "services", service);
+  const { at_ms, kind, text } = entry;
+  const address = addressOf(overlay, entry);
   return (
     <li class={kind === "away" ? "away" : entry.severity} data-event={entry.event}>
       <time dateTime={new Date(at_ms).toISOString()} title={momentText(at_ms)}>{timeText(at_ms)}</time>
@@ -112,17 +123,21 @@ function Entries({ overlay, history, onOlder }: { overlay: string; history: Hist
 }
 
 /** `subject` is the name of a service or member. Without it, the reader can choose one. */
-export function HistoryCard({ store, subject }: { store: OverlayStore; subject?: string }) {
-  const [kind, setKind] = choiceFilter("kind", ["", ...Object.keys(kLanes)]);
+export function HistoryCard({ store, subject, hasKeys = true }: {
+  store: OverlayStore; subject?: string; hasKeys?: boolean
+}) {
+  const lanes = Object.entries(kLanes).filter(([each]) => hasKeys || each !== "key");
+  const allKinds = lanes.map(([each]) => each);
+  const [kind, setKind] = choiceFilter("kind", ["", ...allKinds]);
   const [typed, setTyped] = filter("name");
   const [until, setUntil] = filter("until");
   const until_ms = /^\d{1,15}$/.test(until) ? Number(until) : 0;
-  const wanted = { span_ms: chosenSpanMs(), until_ms, name: subject ?? typed.trim(), kind };
+  const wanted = { span_ms: chosenSpanMs(), until_ms, name: subject ?? typed.trim(), kinds: kind || allKinds.join(" ") };
   // The protocol of the overlay decides where the history comes from.
   const isKnown = store.overlay.value !== null;
   const { value: history, problem } = useFollowed(store,
     async (signal) => (isKnown ? await load(store, wanted, signal) : null), [isKnown, ...Object.values(wanted)],
-    { events: true, topics: kReconfigurationTopics });
+    { events: true, topics: kReconfigurationTopics, ...(hasKeys ? { state: kFollowedPrefixes } : {}) });
   const to_ms = until_ms || (history?.now_ms ?? 0);
   const filled_ms = Math.max(kAxisMinMs, 1.03 * (to_ms - (history?.entries.at(-1)?.at_ms ?? to_ms)));
   return (
@@ -131,10 +146,10 @@ export function HistoryCard({ store, subject }: { store: OverlayStore; subject?:
         <h2 id="history-title">History</h2>
         <span class="spring" />
         {subject === undefined && (
-          <TextField label="Of" class="quiet" type="search" placeholder="a service or member" value={typed} onText={setTyped} />
+          <TextField label="Of" class="quiet" type="search" placeholder="service, host, key" value={typed} onText={setTyped} />
         )}
         {!store.isGossiperl && (
-          <Choice label="Kind" class="quiet" value={kind} onChoose={setKind} options={[["", "All"], ...Object.entries(kLanes)]} />
+          <Choice label="Kind" class="quiet" value={kind} onChoose={setKind} options={[["", "All"], ...lanes]} />
         )}
         <SpanChoice />
         {until_ms > 0 && <button type="button" onClick={() => setUntil("")}>Until {momentText(to_ms)}: back to now</button>}

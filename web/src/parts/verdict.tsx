@@ -1,9 +1,13 @@
 // The answer to "is anything wrong?", in one line.
 import { overlayAddress } from "../common/router";
 import { levelOf } from "../common/tab";
-import { counted } from "../common/words";
+import { counted, countText } from "../common/words";
 import { silentSince } from "../daemon/presence";
 import type { OverlayStatus } from "../daemon/openapi";
+import type { OverlayStore } from "../daemon/overlay_store";
+
+/** The rate of events is the mean of this many samples, one per second, so that it can be read. */
+const kRateSamples = 5;
 
 export function verdictText({ is_ok, problem_count }: OverlayStatus): string {
   return is_ok ? "All is well" : counted(problem_count, "problem");
@@ -17,7 +21,24 @@ function Figure({ address, part, whole, words }: { address: string; part: number
   );
 }
 
-export function Verdict({ status }: { status: OverlayStatus }) {
+/** A component of its own, because it is drawn again every second. */
+function EventsAndKeys({ store }: { store: OverlayStore }) {
+  void store.samplesVersion.value;
+  const rate = store.rates.recent("events_delivered", kRateSamples);
+  const keys = store.overlay.value?.counters["state_keys"] ?? 0;
+  return (
+    <>
+      <a href={overlayAddress(store.name, "events")}>
+        <span><strong>{rate === null ? "…" : countText(rate)}</strong></span> events per second
+      </a>
+      <a href={overlayAddress(store.name, "state")}>
+        <span><strong>{keys.toLocaleString("en")}</strong></span> {keys === 1 ? "key" : "keys"}
+      </a>
+    </>
+  );
+}
+
+export function Verdict({ store, status }: { store: OverlayStore; status: OverlayStatus }) {
   const { overlay, members, instances, zones } = status;
   const level = levelOf([status]);
   return (
@@ -37,6 +58,7 @@ export function Verdict({ status }: { status: OverlayStatus }) {
           <Figure address={overlayAddress(overlay, "services")} part={status.available} whole={instances}
             words="instances available" />
         )}
+        <EventsAndKeys store={store} />
       </p>
     </div>
   );
