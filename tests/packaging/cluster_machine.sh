@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# cluster_machine.sh ROLE [CGROUP...]: boots one machine of cluster.py, which has made its namespaces.
+# cluster_machine.sh ROLE [CGROUP...]: boots one machine in the namespaces that cluster.py has made.
 # The working folder is the machine's disk. ADDRESS is its address, WORK the folder of all machines.
 set -euo pipefail
 
