@@ -62,7 +62,7 @@ constexpr ConditionRule kConditionRules[] = {
      "in `subscriber_topics`, which gives up their replay"},
     {ConditionKind::events_lost, "events_lost", Severity::warning, ConditionScope::overlay,
      "in the last seven minutes this host has given up events that no member could send any more; "
-     "those that are lost with a restart do not count",
+     "those that are lost with a restart, and those of `subscriber_topics`, do not count",
      "check the link and the load of this host; raise `retention_bytes` or `retention_age`"},
     {ConditionKind::eviction_unconfirmed, "eviction_unconfirmed", Severity::error,
      ConditionScope::overlay,

@@ -68,7 +68,9 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
             outbox_.push(std::move(changed));
         },
         [&](Node::Gap& gap) {
-            if (!gap.ended_at) last_loss_ = Loss{now, gap.stream.publisher};
+            // A channel also has gaps for the times in which nobody here has subscribed.
+            if (!gap.ended_at && gap.stream.channel == 0)
+                last_loss_ = Loss{now, gap.stream.publisher};
             outbox_.push(gap);
         },
         [&](Node::StateReloaded& reloaded) {

@@ -448,9 +448,8 @@ void add_state(Commands& commands) {
   grapevine state history flags/checkout
 
 It has the last ten values that this daemon has seen, if the key is below `history_prefixes`, by
-default flags/. To undo a change, put the earlier value. This does it for any text:
-  grapevine state history flags/x --json | jq -j '.versions[1].value' |
-    grapevine state put flags/x -)");
+default flags/. To undo a change, put the earlier value.
+--json has values with line feeds as they were. A value that is marked as cut is not whole.)");
     family.add<StateDelete>("delete", "Delete a key on all members.", R"(Examples:
   grapevine state delete color)");
     family.add<StateCount>("count", "Add to a counter.", R"(Examples:

@@ -278,6 +278,8 @@ struct HistoryCommand : OverlayCommand {
         if (*is_json) return {};
         console.err << history_remarks(answer,
                                        begin ? std::optional(begin->at(now_ms)) : std::nullopt);
+        if (name->contains('/') && kinds->empty())
+            console.err << "for the values of a key, run: grapevine state history KEY\n";
         return {};
     }
 };

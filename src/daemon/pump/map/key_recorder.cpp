@@ -140,14 +140,15 @@ Outcome<control::KeyHistoryView> KeyRecorder::history_of(const std::string& key)
                           ? std::string("this daemon records no keys")
                           : fmt::format("this daemon records only the keys below '{}'",
                                         fmt::join(history_.prefixes(), "', '")),
-                      "add a prefix to history_prefixes in its configuration, and restart it",
+                      "check the name of the key; or add its beginning to history_prefixes, and "
+                      "restart the daemon",
                       "key");
     }
     follow_wipes();
     observe(key);  // It may have expired, or have found no room before.
     control::KeyHistoryView view{key, history_.versions_of(key)};
     if (view.versions.empty()) {
-        return refuse(Refusal::Code::not_found, "this daemon has seen no value of this key",
+        return refuse(Refusal::Code::not_found, "this daemon has no history of this key",
                       "check its name with 'grapevine state list', or ask another host", "key");
     }
     for (control::KeyVersion& version : view.versions) version = with_host(std::move(version));
