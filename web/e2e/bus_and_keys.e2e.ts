@@ -26,7 +26,7 @@ async function write(key: string, body: { value: string } | { value_base64: stri
   await expect.poll(() => alpha.ask<StateEntry>("GET", pathOf(key)), { timeout: kPatienceMs }).toMatchObject(body);
 }
 
-test("the overview counts events and keys, and leads from a changed flag to its earlier values", async () => {
+test("the overview counts events and keys, and leads from a changed flag to its earlier values @smoke", async () => {
   const seen = await open("");
   const { page } = seen;
   await page.getByRole("link", { name: "0 keys" }).waitFor();
