@@ -86,7 +86,8 @@ class Answers(Members):
                       "m.id = e.publisher") == [["deploy.done", 5, "one"]])
 
     def test_hostile_sql_is_refused_and_counted_and_the_daemon_goes_on(self):
-        for statement, because in ((ENDLESS, "longer than 1000 ms"),
+        # A fast processor reaches the limit of instructions before that of time.
+        for statement, because in ((ENDLESS, "longer than 1000 ms|more than [0-9]+ instructions"),
                                    ("attach 'x' as y", "cannot be attached"),
                                    ("select load_extension('x')", "no function"),
                                    ("pragma writable_schema=1", "PRAGMA is not allowed"),
@@ -95,7 +96,7 @@ class Answers(Members):
                                    ("select random()", "not allowed")):
             code, _, err = self.one.run("sql", statement)
             self.assertEqual(code, FAILED, statement)
-            self.assertIn(because, err)
+            self.assertRegex(err, because)
             self.assertIn("cure:", err)
         self.assertEqual(self.counter(self.one, "sql_aborted_total"), 1)
         self.assertEqual(self.counter(self.one, "sql_refused_total"), 6)

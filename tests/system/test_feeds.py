@@ -77,7 +77,7 @@ class Feeds(unittest.TestCase):
         nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }'""")
     def test_a_path_with_a_wrong_mtu_gets_datagrams_and_one_line_in_the_log(self):
         one, two = self.pair()
-        port = one.bound().rpartition(":")[2]
+        port = one.bound()[1]
         subprocess.run(["nft", f"add rule inet t c tcp sport {port} meta length > 1420 drop"],
                        check=True)
 
