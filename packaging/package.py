@@ -33,7 +33,7 @@ LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev",
 LINKED_INTO_STATIC = ("libc6-dev", "libssl-dev")
 # The folders of examples/ that the guides and tutorials name.
 EXAMPLES = ("alerts", "ansible", "chef", "containers", "datacenters", "gossip", "haproxy", "nginx",
-            "pipeline", "prometheus", "rumor", "socket-io")
+            "pipeline", "presence", "prometheus", "rumor", "socket-io")
 
 
 def output_of(*command: str | Path, **variables: str) -> str:

@@ -109,5 +109,8 @@ class Packages(unittest.TestCase):
     def test_changelog_and_container_files_name_this_version(self) -> None:
         version = output_of("dpkg-deb", "-f", self.deb, "Version")
         self.assertIn(f"\n## {version}\n", (package.CHECKOUT / "CHANGELOG.md").read_text())
-        for file in (package.HERE / "README.md", *package.HERE.glob("container/*")):
+        chat = package.HERE / "container/chat"
+        for file in (package.HERE / "README.md", *package.HERE.glob("container/*.yaml"),
+                     chat / "compose.yaml", chat / "sidecar.yaml",
+                     package.CHECKOUT / "docs/guide/run-in-containers.md"):
             self.assertEqual(set(re.findall(r"/grapevine:([\d.]+)", file.read_text())), {version})

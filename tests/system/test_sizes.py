@@ -191,7 +191,7 @@ class Sizes(Case):
     def test_all_fields_at_their_limits_survive_a_restart_and_reach_another_host(self) -> None:
         key = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "operator.key"
         operator = run("operator", "new", "--out", key)[1].strip()
-        shared = [*LISTENERS, "--summary-path", f"{0:l<32}",
+        shared = [*LISTENERS, "--summary-path", f"{0:l<32}", "--history-prefixes", text(1),
                   *(f"--label={name}={value}" for name, value in LABELS.items())]
         full = self.enterContext(Agent(
             "--name", HOST, "--overlay", OVERLAY, "--bind", "127.0.0.1:0", "--profile", "wan",
