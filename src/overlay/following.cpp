@@ -61,8 +61,8 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         },
         [&](Node::NoticeTaken& taken) { take_notice(now, *taken.notice); },
         [&](Node::WantCopy& want) { outbox_.push(CopyWanted{want.from, routes_of(want.from)}); },
-        [&](protocol::OpenLink& open) { open_link(now, open.peer); },
-        [&](SendOnLink& send) { send_on_link(std::move(send)); },
+        [&](protocol::OpenConnection& open) { open_connection(now, open.peer); },
+        [&](SendOnConnection& send) { send_on_connection(std::move(send)); },
         [&](Node::StateChanged& changed) {
             gates_.want_papers_of_entries(now, changed.keys);
             outbox_.push(std::move(changed));
@@ -95,28 +95,28 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         action);
 }
 
-void Overlay::open_link(Instant now, MemberId peer) {
+void Overlay::open_connection(Instant now, MemberId peer) {
     const Peer* const route_to = route(peer);
     if (route_to == nullptr)
-        return node_.link_closed(now, {peer, protocol::FeedLink::Role::client});
-    outbox_.push(OpenLink{peer, route_to->endpoint});
+        return node_.connection_closed(now, {peer, protocol::FeedConnection::Role::client});
+    outbox_.push(OpenConnection{peer, route_to->endpoint});
 }
 
-void Overlay::send_on_link(SendOnLink send) {
+void Overlay::send_on_connection(SendOnConnection send) {
     // As with datagrams. The peer then finds the connection silent, and closes it.
     if (twins_.yielded_to() || ledger().is_evicted(identity_.member()) ||
-        !ledger().lets_in(send.link.peer))
+        !ledger().lets_in(send.connection.peer))
         return;
     counters_.bytes_sent += send.size();
-    const bool is_inside = node_.zones().is_inside(send.link.peer);
+    const bool is_inside = node_.zones().is_inside(send.connection.peer);
     (is_inside ? counters_.zone_inside_bytes : counters_.zone_across_bytes) += send.size();
     outbox_.push(std::move(send));
 }
 
-void Overlay::receive_frame(Instant now, protocol::FeedLink link, ByteView frame) {
+void Overlay::receive_frame(Instant now, protocol::FeedConnection connection, ByteView frame) {
     counters_.bytes_received += frame.size();
-    if (!ledger().lets_in(link.peer)) return drop_input(counters_.dropped_unadmitted);
-    node(now)->link_received(now, link, frame);
+    if (!ledger().lets_in(connection.peer)) return drop_input(counters_.dropped_unadmitted);
+    node(now)->connection_received(now, connection, frame);
 }
 
 void Overlay::persist(storage::Batch batch) {

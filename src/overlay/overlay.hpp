@@ -129,12 +129,12 @@ public:
         friend bool operator==(const ConfigChanged&, const ConfigChanged&) = default;
     };
     /// Connect to `peer` for feeds, with `key_for_feeds`, and report the outcome to the node.
-    struct OpenLink {
+    struct OpenConnection {
         MemberId peer;
         Endpoint address;
     };
-    using SendOnLink = protocol::SendOnLink;
-    using CloseLink = protocol::CloseLink;
+    using SendOnConnection = protocol::SendOnConnection;
+    using CloseConnection = protocol::CloseConnection;
     using FeedOutrun = protocol::FeedOutrun;
     using Ruled = Gates::Ruled;
     using Sponsored = Gates::Sponsored;
@@ -142,8 +142,8 @@ public:
         std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
                      RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
                      PathChanged, Answered, Asked, Estimated, StateChanged, StateReloaded,
-                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored, EventMark, OpenLink,
-                     SendOnLink, CloseLink, FeedOutrun>;
+                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored, EventMark,
+                     OpenConnection, SendOnConnection, CloseConnection, FeedOutrun>;
 
     struct Counters {
         std::uint64_t datagrams_received = 0;
@@ -201,7 +201,7 @@ public:
     /// One datagram that was sent to a group.
     void announcement(Instant now, const Endpoint& from, ByteView datagram);
     /// One frame of an open connection for feeds.
-    void receive_frame(Instant now, protocol::FeedLink link, ByteView frame);
+    void receive_frame(Instant now, protocol::FeedConnection connection, ByteView frame);
     /// The kernel reports that a datagram to `to` did not arrive.
     void unreachable(Instant now, const Endpoint& to, Obstacle obstacle = Obstacle::port_closed);
     /// `Settings::addresses` and `Settings::subnets` as they are now.
@@ -500,8 +500,8 @@ private:
     void persist_state(const protocol::Node::PersistState& changed);
     void persist_incarnation(Incarnation incarnation);
     void persist(storage::Batch batch);
-    void open_link(Instant now, MemberId peer);
-    void send_on_link(SendOnLink send);
+    void open_connection(Instant now, MemberId peer);
+    void send_on_connection(SendOnConnection send);
     void drain_seeds(Instant now);
     void drain_announcer(Instant now);
     void announce(Instant now);

@@ -58,7 +58,7 @@ struct Settings {
     std::vector<Endpoint> groups;
     /// Patterns of topics that we send to their subscribers only (protocol/events/channels.hpp).
     std::vector<std::string> subscriber_topics;
-    /// The driver opens and accepts the connections of feeds (protocol/feeds/feed_link.hpp).
+    /// The driver opens and accepts the connections of feeds (protocol/feeds/feed_connection.hpp).
     bool has_feeds = false;
     /// This host is in a group that scales by itself, so it may be the only one.
     bool is_ephemeral = false;

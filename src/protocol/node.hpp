@@ -102,11 +102,12 @@ public:
         std::string text;
         bool is_opening = false;  ///< It must survive a power failure.
     };
-    using Action = std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed,
-                                ChangedTogether, Settled, RecordChanged, Deliver, Gap, Gathered,
-                                PathChanged, Answered, Asked, Estimated, PersistState, StateChanged,
-                                StateReloaded, WantCopy, PersistNotice, NoticeTaken, PersistStreams,
-                                StreamMark, OpenLink, SendOnLink, CloseLink, FeedOutrun>;
+    using Action =
+        std::variant<Send, Reach, PersistIncarnation, PersistRecord, Changed, ChangedTogether,
+                     Settled, RecordChanged, Deliver, Gap, Gathered, PathChanged, Answered, Asked,
+                     Estimated, PersistState, StateChanged, StateReloaded, WantCopy, PersistNotice,
+                     NoticeTaken, PersistStreams, StreamMark, OpenConnection, SendOnConnection,
+                     CloseConnection, FeedOutrun>;
 
     struct Counters {
         std::uint64_t syncs_begun = 0;     ///< Anti-entropy exchanges that we asked for.
@@ -122,7 +123,7 @@ public:
 
     /// `self`: our record with the incarnation of this start. `own`: our keys, as restored.
     /// `epoch`: of our stream of events, larger than at all earlier starts. `subscriber_topics`:
-    /// patterns of topics that we send to their subscribers only (rumor/channels.hpp), at most
+    /// patterns of topics that we send to their subscribers only (events/channels.hpp), at most
     /// kSubscriberTopicsMax. `state_hash`: a keyed hash; without it, the entries of the shared map
     /// are hashed without a key, so that equal sums can be made.
     Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig config,
@@ -160,12 +161,13 @@ public:
     void outrank(Instant now, Incarnation incarnation);
     void advance(Instant now);
 
-    // -- The connections of feeds (feeds/feed_link.hpp). The driver has authenticated the peer --
-    void link_opened(Instant now, FeedLink link);
-    void link_received(Instant now, FeedLink link, ByteView frame);
-    void link_closed(Instant now, FeedLink link);
+    // -- The connections of feeds (feeds/feed_connection.hpp). The driver has authenticated the
+    // peer --
+    void connection_opened(Instant now, FeedConnection connection);
+    void connection_received(Instant now, FeedConnection connection, ByteView frame);
+    void connection_closed(Instant now, FeedConnection connection);
     /// Closes all connections, because their keys may no longer be valid. Datagrams take over.
-    void close_links(Instant now);
+    void close_connections(Instant now);
 
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                    PublishOptions options = {});
@@ -197,7 +199,7 @@ public:
     /// Keys that the daemon keeps for itself are refused.
     Outcome<Version> set_record(Instant now, std::string_view key, std::string_view value);
     Outcome<Version> erase_record(Instant now, std::string_view key);
-    /// Writes one of the daemon's own keys into our record (state/reserved_keys.hpp).
+    /// Writes one of the daemon's own keys into our record (records/reserved_keys.hpp).
     void set_reserved(Instant now, std::string_view key, std::string_view value);
     Outcome<void> forget(Instant now, MemberId member);
     void leave(Instant now, wire::Absence absence = wire::Absence::brief);

@@ -1,5 +1,5 @@
 // Connects a node's machines with the events that are sent to their subscribers only. See
-// rumor/channels.hpp and docs/internals/events.md.
+// events/channels.hpp and docs/internals/events.md.
 
 #include <algorithm>
 #include <utility>

@@ -8,35 +8,35 @@
 
 namespace grapevine::protocol {
 
-void Node::link_opened(Instant now, FeedLink link) {
-    if (link.role == FeedLink::Role::client) {
-        feed_client_.opened(now, link.peer);
+void Node::connection_opened(Instant now, FeedConnection connection) {
+    if (connection.role == FeedConnection::Role::client) {
+        feed_client_.opened(now, connection.peer);
     } else {
-        feed_server_.opened(now, link.peer);
-        if (!is_peer(link.peer)) feed_server_.drop(link.peer);
+        feed_server_.opened(now, connection.peer);
+        if (!is_peer(connection.peer)) feed_server_.drop(connection.peer);
     }
     finish_events(now);
 }
 
-void Node::link_received(Instant now, FeedLink link, ByteView frame) {
-    if (link.role == FeedLink::Role::client) {
-        feed_client_.handle(now, link.peer, frame);
+void Node::connection_received(Instant now, FeedConnection connection, ByteView frame) {
+    if (connection.role == FeedConnection::Role::client) {
+        feed_client_.handle(now, connection.peer, frame);
     } else {
-        feed_server_.handle(now, link.peer, frame);
+        feed_server_.handle(now, connection.peer, frame);
     }
     finish_events(now);
 }
 
-void Node::link_closed(Instant now, FeedLink link) {
-    if (link.role == FeedLink::Role::client) {
-        feed_client_.closed(now, link.peer);
+void Node::connection_closed(Instant now, FeedConnection connection) {
+    if (connection.role == FeedConnection::Role::client) {
+        feed_client_.closed(now, connection.peer);
     } else {
-        feed_server_.closed(link.peer);
+        feed_server_.closed(connection.peer);
     }
     finish_events(now);
 }
 
-void Node::close_links(Instant now) {
+void Node::close_connections(Instant now) {
     feed_client_.drop_all();
     feed_server_.drop_all();
     finish_events(now);

@@ -1,5 +1,5 @@
 // Connects a node with the shared map: its writes as a stream of events, its comparisons and its
-// questions. See state/map.hpp.
+// questions. See map/map.hpp.
 
 #include <algorithm>
 #include <cassert>

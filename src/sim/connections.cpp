@@ -19,7 +19,7 @@ constexpr Duration kRetransmission = std::chrono::milliseconds(50);
 
 bool Connections::is_held(const Shared& connection, std::size_t side) const {
     const End& end = connection->ends.at(side);
-    const auto found = ends_.find({end.host, end.link});
+    const auto found = ends_.find({end.host, end.connection});
     return found != ends_.end() && found->second == connection;
 }
 
@@ -27,13 +27,13 @@ Duration Connections::delay() const {
     return world_.network().config().delay_min + faults_.lag;
 }
 
-void Connections::open(HostIndex host, const overlay::Overlay::OpenLink& wanted) {
-    using Role = protocol::FeedLink::Role;
+void Connections::open(HostIndex host, const overlay::Overlay::OpenConnection& wanted) {
+    using Role = protocol::FeedConnection::Role;
     const auto connection = std::make_shared<Connection>();
     connection->ends = {
         End{host, {wanted.peer, Role::client}},
         End{world_.network().host_of(wanted.address), {world_.member_of(host), Role::server}}};
-    ends_[{host, connection->ends[kClientSide].link}] = connection;
+    ends_[{host, connection->ends[kClientSide].connection}] = connection;
     // TCP and TLS take a round trip each.
     world_.at(world_.now() + 4 * delay(), [this, connection, start = world_.now()] {
         shake_hands(connection, start + kHandshakeTimeout);
@@ -53,30 +53,30 @@ void Connections::shake_hands(const Shared& connection, Moment timeout) {
                          [this, connection, timeout] { shake_hands(connection, timeout); });
     }
     if (is_silent || !world_.is_up(server.host) ||
-        !world_.has_key_for_feeds(client.host, client.link.peer, server.host))
+        !world_.has_key_for_feeds(client.host, client.connection.peer, server.host))
         return report_end(client);
-    ends_[{server.host, server.link}] = connection;
+    ends_[{server.host, server.connection}] = connection;
     for (const std::size_t side : {kClientSide, kServerSide}) {
         if (!is_held(connection, side)) continue;
         const End& end = connection->ends.at(side);
         world_.command(end.host, "link_opened", [&end](overlay::Overlay& overlay, Instant now) {
-            overlay.node(now)->link_opened(now, end.link);
+            overlay.node(now)->connection_opened(now, end.connection);
             return true;
         });
     }
 }
 
-void Connections::send(HostIndex host, const protocol::SendOnLink& message) {
-    const auto found = ends_.find({host, message.link});
+void Connections::send(HostIndex host, const protocol::SendOnConnection& message) {
+    const auto found = ends_.find({host, message.connection});
     if (found == ends_.end()) return;
     Bytes frame = message.head;
     Writer(frame).bytes(message.body.view());
-    carry(found->second, 1 - side_of(message.link), std::move(frame));
+    carry(found->second, 1 - side_of(message.connection), std::move(frame));
 }
 
-void Connections::close(HostIndex host, protocol::FeedLink link) {
-    const auto found = ends_.extract({host, link});
-    if (found) carry(found.mapped(), 1 - side_of(link), {});
+void Connections::close(HostIndex host, protocol::FeedConnection connection) {
+    const auto found = ends_.extract({host, connection});
+    if (found) carry(found.mapped(), 1 - side_of(connection), {});
 }
 
 void Connections::process_ended(HostIndex host, bool is_machine_up) {
@@ -135,15 +135,15 @@ void Connections::arrive(const Shared& connection, std::size_t side) {
     if (!end.arriving.empty()) world_.at(end.arriving.front().due, again);
     if (frame.empty()) return report_end(end);
     world_.command(end.host, "frame", [&](overlay::Overlay& overlay, Instant now) {
-        overlay.receive_frame(now, end.link, frame);
+        overlay.receive_frame(now, end.connection, frame);
         return true;
     });
 }
 
 void Connections::report_end(const End& end) {
-    ends_.erase({end.host, end.link});
+    ends_.erase({end.host, end.connection});
     world_.command(end.host, "link_closed", [&end](overlay::Overlay& overlay, Instant now) {
-        overlay.node(now)->link_closed(now, end.link);
+        overlay.node(now)->connection_closed(now, end.connection);
         return true;
     });
 }

@@ -43,9 +43,9 @@ public:
     [[nodiscard]] std::size_t end_count() const { return ends_.size(); }
 
     // The actions of overlays.
-    void open(HostIndex host, const overlay::Overlay::OpenLink& wanted);
-    void send(HostIndex host, const protocol::SendOnLink& message);
-    void close(HostIndex host, protocol::FeedLink link);
+    void open(HostIndex host, const overlay::Overlay::OpenConnection& wanted);
+    void send(HostIndex host, const protocol::SendOnConnection& message);
+    void close(HostIndex host, protocol::FeedConnection connection);
     /// A kernel that still runs closes the connections of the process.
     void process_ended(HostIndex host, bool is_machine_up);
 
@@ -57,7 +57,7 @@ private:
     /// One end of a connection, and what is under way to it.
     struct End {
         HostIndex host = kNoHost;
-        protocol::FeedLink link;
+        protocol::FeedConnection connection;
         std::deque<Segment> arriving{};
         Moment line_free_at{};
         bool is_stuck = false;  ///< TCP repeats a write that is too large for the path.
@@ -68,7 +68,9 @@ private:
     };
     using Shared = std::shared_ptr<Connection>;
 
-    static std::size_t side_of(protocol::FeedLink link) { return std::to_underlying(link.role); }
+    static std::size_t side_of(protocol::FeedConnection connection) {
+        return std::to_underlying(connection.role);
+    }
     /// Whether the overlay at this end still uses the connection.
     [[nodiscard]] bool is_held(const Shared& connection, std::size_t side) const;
     [[nodiscard]] Duration delay() const;
@@ -79,7 +81,7 @@ private:
 
     World& world_;
     Faults faults_;
-    std::map<std::pair<HostIndex, protocol::FeedLink>, Shared> ends_;
+    std::map<std::pair<HostIndex, protocol::FeedConnection>, Shared> ends_;
 };
 
 }  // namespace grapevine::sim

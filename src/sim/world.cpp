@@ -477,13 +477,13 @@ void World::execute(HostIndex index, overlay::Overlay::Action action) {
         hosts_[index].gathered.push_back(std::move(*gathered));
     } else if (const auto* wanted = std::get_if<Overlay::CopyWanted>(&action)) {
         hosts_[index].copy_from = wanted->from;
-    } else if (const auto* open = std::get_if<Overlay::OpenLink>(&action)) {
+    } else if (const auto* open = std::get_if<Overlay::OpenConnection>(&action)) {
         connections_.open(index, *open);
-    } else if (const auto* send = std::get_if<Overlay::SendOnLink>(&action)) {
+    } else if (const auto* send = std::get_if<Overlay::SendOnConnection>(&action)) {
         statistics_.sent(index, send->size());
         connections_.send(index, *send);
-    } else if (const auto* close = std::get_if<Overlay::CloseLink>(&action)) {
-        connections_.close(index, close->link);
+    } else if (const auto* close = std::get_if<Overlay::CloseConnection>(&action)) {
+        connections_.close(index, close->connection);
     } else if (const auto* estimate = std::get_if<Overlay::Estimated>(&action)) {
         hosts_[index].estimates.push_back(*estimate);
     } else if (const auto* asked = std::get_if<Overlay::Asked>(&action)) {

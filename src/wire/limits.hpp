@@ -84,7 +84,7 @@ inline constexpr std::size_t kEventFeedbackMax = 32;
 inline constexpr std::size_t kStateInlineBytesMax = 1024;
 /// Large cells that are requested at once; the rest follows in the next exchange.
 inline constexpr std::size_t kStateFetchesMax = 8;
-/// Raises of the floor that a member remembers and sends (state/floor.hpp).
+/// Raises of the floor that a member remembers and sends (map/floor.hpp).
 inline constexpr std::size_t kFloorRaisesMax = 12;
 /// Of the body of a question: with its frame it fits a datagram.
 /// At the limit: refused.

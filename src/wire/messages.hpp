@@ -333,7 +333,7 @@ struct EventFragment {
     std::uint16_t index = 0;
     std::uint16_t count = 1;  ///< 1 .. kFragmentsMax
     Slice payload;
-    /// The payload begins with the list of events that this one depends on (rumor/causal.hpp).
+    /// The payload begins with the list of events that this one depends on (events/causal.hpp).
     bool has_dependencies = false;
     /// Members note how they received it.
     bool is_traced = false;

@@ -115,7 +115,7 @@ Outcome<void> Pump::begin(Starting starting) {
             loop_, settings.name, starting.bind, settings.groups,
             [this](const Endpoint& from, ByteView bytes) { on_announcement(from, bytes); });
     }
-    if (auto* const listener = parts_->map.open_copies(bound())) parts_->links.listen(*listener);
+    if (auto* const listener = parts_->map.open_copies(bound())) parts_->feeds.listen(*listener);
     overlay_->advance(loop_.now());
     drain();
     report_conditions();  // A probe must know of `never_joined` as soon as the overlay runs.
@@ -436,10 +436,14 @@ void Pump::perform(Instant now) {
                 [&](overlay::Overlay::EventDelivered& delivered) {
                     parts_->events.on_delivered(delivered, news_.empty() ? nullptr : &news_.back());
                 },
-                [&](const overlay::Overlay::OpenLink& wanted) { parts_->links.open(wanted); },
-                [&](overlay::Overlay::SendOnLink& send) { parts_->links.send(std::move(send)); },
-                [&](const overlay::Overlay::CloseLink& close) { parts_->links.close(close.link); },
-                [&](const overlay::Overlay::FeedOutrun& outrun) { parts_->links.log(outrun); },
+                [&](const overlay::Overlay::OpenConnection& wanted) { parts_->feeds.open(wanted); },
+                [&](overlay::Overlay::SendOnConnection& send) {
+                    parts_->feeds.send(std::move(send));
+                },
+                [&](const overlay::Overlay::CloseConnection& close) {
+                    parts_->feeds.close(close.connection);
+                },
+                [&](const overlay::Overlay::FeedOutrun& outrun) { parts_->feeds.log(outrun); },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
                                        overlay_->settings().name, id_text(liar.member));
@@ -564,7 +568,7 @@ control::OverlayView Pump::view() const {
     view.counters.emplace_back("members_left_behind",
                                overlay_->node().events().left_behind(loop_.now()) +
                                    overlay_->node().channels().left_behind(loop_.now()));
-    view.counters.emplace_back("feed_connections", parts_->links.count());
+    view.counters.emplace_back("feed_connections", parts_->feeds.count());
     view.counters.emplace_back("gossip_slowdown", overlay_->node().slowdown());
     view.counters.emplace_back("datagrams_held", writes_->held());
     view.counters.emplace_back("datagrams_held_dropped_total", writes_->dropped());

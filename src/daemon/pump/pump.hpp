@@ -16,7 +16,7 @@
 #include "daemon/pump/admin/admin_requests.hpp"
 #include "daemon/pump/admin/common_watch.hpp"
 #include "daemon/pump/event_requests.hpp"
-#include "daemon/pump/feed_links.hpp"
+#include "daemon/pump/feed_connections.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/pump/map/map_requests.hpp"
 #include "daemon/pump/overlay_pump.hpp"
@@ -120,7 +120,7 @@ private:
         PumpContext context;
         EventRequests events;
         NamedQueries named_queries;
-        FeedLinks links{context};
+        FeedConnections feeds{context};
         KeyRecorder recorder{context};
         MapRequests map{context, recorder};
         QueryRequests queries{context};

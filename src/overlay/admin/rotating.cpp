@@ -70,7 +70,7 @@ void Overlay::follow_ring(Instant now) {
         own_keys_.clear();
         sessions_.forget_keys();
         pairs_.forget_subkeys();
-        node_.close_links(now);
+        node_.close_connections(now);
         is_key_state_due_ = true;
     }
     // Otherwise the rotation would end, and our next start would have only the old key.

@@ -46,16 +46,16 @@ void FeedClient::want(Instant now, MemberId source, const wire::StreamId& stream
     review_at_ = std::min(review_at_, now + interval_ / 4);
     Source& state = sources_[source];
     state.used_at = now;
-    if (state.link == Source::Link::open) return outbox_.push(Ready{source, stream});
+    if (state.connection == Source::Connection::open) return outbox_.push(Ready{source, stream});
     if (!contains(state.wanted, stream)) state.wanted.push_back(stream);
-    if (std::exchange(state.link, Source::Link::opening) == Source::Link::closed)
-        outbox_.push(OpenLink{source});
+    if (std::exchange(state.connection, Source::Connection::opening) == Source::Connection::closed)
+        outbox_.push(OpenConnection{source});
 }
 
 void FeedClient::opened(Instant now, MemberId source) {
     Source* const state = find_value(sources_, source);
-    if (state == nullptr || state->link != Source::Link::opening) return;
-    state->link = Source::Link::open;
+    if (state == nullptr || state->connection != Source::Connection::opening) return;
+    state->connection = Source::Connection::open;
     state->used_at = now;
     for (const wire::StreamId& stream : std::exchange(state->wanted, {}))
         outbox_.push(Ready{source, stream});
@@ -64,7 +64,7 @@ void FeedClient::opened(Instant now, MemberId source) {
 void FeedClient::subscribe(Instant now, MemberId source, const wire::StreamId& stream,
                            EventSequence first) {
     Source* const state = find_value(sources_, source);
-    if (state == nullptr || state->link != Source::Link::open ||
+    if (state == nullptr || state->connection != Source::Connection::open ||
         state->feeds.size() == kFeedsPerPeerMax)
         return outbox_.push(Ended{source, stream});
     const std::uint32_t number = next_number_++;
@@ -89,7 +89,7 @@ void FeedClient::request_stop(Instant now, MemberId id, std::uint32_t number, Fe
 
 void FeedClient::handle(Instant now, MemberId source, ByteView frame) {
     Source* const state = find_value(sources_, source);
-    if (state == nullptr || state->link != Source::Link::open) return;
+    if (state == nullptr || state->connection != Source::Connection::open) return;
     while (!frame.empty()) {
         const auto message = wire::native::pop_feed_message(frame);
         if (message && handle(now, source, *state, *message)) continue;
@@ -160,8 +160,9 @@ bool FeedClient::add_data(Instant now, MemberId id, Source& source, ByteView byt
 
 void FeedClient::closed(Instant now, MemberId source) {
     Source* const state = find_value(sources_, source);
-    if (state == nullptr || state->link == Source::Link::closed) return;
-    if (state->link == Source::Link::opening || !state->feeds.empty()) avoid(now, *state);
+    if (state == nullptr || state->connection == Source::Connection::closed) return;
+    if (state->connection == Source::Connection::opening || !state->feeds.empty())
+        avoid(now, *state);
     reset(source, *state);
 }
 
@@ -182,14 +183,14 @@ void FeedClient::advance(Instant now) {
     // A failure is remembered beyond the next attempt, so that the pause can grow.
     std::erase_if(sources_, [now](const auto& each) {
         const Source& source = each.second;
-        return source.link == Source::Link::closed &&
+        return source.connection == Source::Connection::closed &&
                now >= source.avoided_until + std::max(source.avoid_time, kAvoidMax / 8);
     });
     review_at_ = sources_.empty() ? kNever : now + interval_ / 4;
 }
 
 void FeedClient::review(Instant now, MemberId id, Source& source) {
-    if (source.link != Source::Link::open) return;
+    if (source.connection != Source::Connection::open) return;
     bool has_stalled = false;
     for (auto each = source.feeds.begin(); each != source.feeds.end();) {
         auto& [number, feed] = *each;
@@ -225,7 +226,8 @@ void FeedClient::avoid(Instant now, Source& source) {
 }
 
 void FeedClient::close(MemberId id, Source& source) {
-    if (source.link != Source::Link::closed) outbox_.push(CloseLink{{id, FeedLink::Role::client}});
+    if (source.connection != Source::Connection::closed)
+        outbox_.push(CloseConnection{{id, FeedConnection::Role::client}});
     reset(id, source);
 }
 

@@ -12,7 +12,7 @@
 #include "base/outbox.hpp"
 #include "base/time.hpp"
 #include "protocol/events/run.hpp"
-#include "protocol/feeds/feed_link.hpp"
+#include "protocol/feeds/feed_connection.hpp"
 #include "protocol/membership/config.hpp"
 
 namespace grapevine::protocol {
@@ -54,7 +54,8 @@ public:
         std::optional<wire::EventFrontier::Item> frontier{};  ///< If the source has sent it.
         bool has_stalled = false;
     };
-    using Action = std::variant<OpenLink, SendOnLink, CloseLink, Ready, Received, Ended>;
+    using Action =
+        std::variant<OpenConnection, SendOnConnection, CloseConnection, Ready, Received, Ended>;
 
     struct Counters {
         std::uint64_t begun = 0;
@@ -109,9 +110,9 @@ private:
         bool is_stopping = false;
     };
     struct Source {
-        enum class Link : std::uint8_t { closed, opening, open };
+        enum class Connection : std::uint8_t { closed, opening, open };
 
-        Link link = Link::closed;
+        Connection connection = Connection::closed;
         std::vector<wire::StreamId> wanted;  ///< The streams that wait for the connection.
         std::map<std::uint32_t, Feed> feeds;
         Instant used_at{};
@@ -133,7 +134,7 @@ private:
     void reset(MemberId id, Source& source);
     void close(MemberId id, Source& source);
     void send(MemberId to, const wire::native::FeedMessage& message) {
-        outbox_.push(SendOnLink::of({to, FeedLink::Role::client}, message));
+        outbox_.push(SendOnConnection::of({to, FeedConnection::Role::client}, message));
     }
 
     std::function<bool(const wire::StreamId&)> is_behind_;

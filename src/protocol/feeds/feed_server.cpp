@@ -14,7 +14,7 @@ namespace grapevine::protocol {
 void FeedServer::opened(Instant now, MemberId client) {
     clients_.erase(client);
     if (clients_.size() == kFeedPeersMax)
-        return outbox_.push(CloseLink{{client, FeedLink::Role::server}});
+        return outbox_.push(CloseConnection{{client, FeedConnection::Role::server}});
     review_at_ = std::min(review_at_, now + interval_);
     Client& state = clients_[client];
     state.used_at = now;
@@ -58,7 +58,8 @@ bool FeedServer::handle(Instant now, MemberId id, Client& client,
 }
 
 void FeedServer::drop(MemberId client) {
-    if (clients_.erase(client) > 0) outbox_.push(CloseLink{{client, FeedLink::Role::server}});
+    if (clients_.erase(client) > 0)
+        outbox_.push(CloseConnection{{client, FeedConnection::Role::server}});
 }
 
 void FeedServer::drop_all() {
@@ -81,15 +82,16 @@ void FeedServer::abandoned(Instant now, MemberId client, const wire::StreamId& s
 }
 
 void FeedServer::serve(Instant now, MemberId id, Client& client) {
-    LinkWindow& window = client.window;
+    ConnectionWindow& window = client.window;
     for (;;) {
         if (window.take_ping(now)) send(id, wire::native::FeedPing{});
         if (!window.has_room()) return;
-        SendOnLink part{{id, FeedLink::Role::server}, {}};
+        SendOnConnection part{{id, FeedConnection::Role::server}, {}};
         if (client.unsent.size == 0 && !begin_run(now, id, client, part.head)) return;
         // Small parts on a thin line show the receiver that the feed makes progress.
         part.body = client.unsent;
-        part.body.size = std::min({part.body.size, window.size() / 4, SendOnLink::kBodyBytesMax});
+        part.body.size =
+            std::min({part.body.size, window.size() / 4, SendOnConnection::kBodyBytesMax});
         wire::native::append_feed_message(part.head, wire::native::FeedData{part.body.view()});
         client.unsent.offset += part.body.size;
         client.unsent.size -= part.body.size;

@@ -11,8 +11,8 @@
 #include "base/outbox.hpp"
 #include "base/time.hpp"
 #include "protocol/events/events.hpp"
-#include "protocol/feeds/feed_link.hpp"
-#include "protocol/feeds/link_window.hpp"
+#include "protocol/feeds/connection_window.hpp"
+#include "protocol/feeds/feed_connection.hpp"
 #include "protocol/membership/config.hpp"
 
 namespace grapevine::protocol {
@@ -21,7 +21,7 @@ namespace grapevine::protocol {
 ///
 /// The state of a feed is a position, so a slow receiver holds no events here. If the event at the
 /// position is not retained and is not the next one to come, the feed ends with our frontier. The
-/// feeds of a connection take turns, one run each, while its `LinkWindow` has room.
+/// feeds of a connection take turns, one run each, while its `ConnectionWindow` has room.
 ///
 /// A connection is closed if a ping has no ack after kSilentIntervals of `frontier_interval`, and
 /// if it has had no feed for as long.
@@ -30,7 +30,7 @@ namespace grapevine::protocol {
 /// with the retention. A machine (protocol/machine.hpp).
 class FeedServer {
 public:
-    using Action = std::variant<SendOnLink, CloseLink>;
+    using Action = std::variant<SendOnConnection, CloseConnection>;
     /// The events of a channel; null if we are not in it. It is only read.
     using FindBus = std::function<const Events*(std::uint32_t channel)>;
 
@@ -78,7 +78,7 @@ private:
     struct Client {
         std::vector<Feed> feeds;
         std::size_t turn = 0;  ///< The feed that sends next.
-        LinkWindow window;
+        ConnectionWindow window;
         Instant used_at;
         /// The bytes of the current run that are not sent yet, and the number of its feed.
         wire::Slice unsent;
@@ -93,7 +93,7 @@ private:
     void end(Instant now, MemberId id, Client& client, std::vector<Feed>::iterator feed);
     [[nodiscard]] wire::EventFrontier::Item frontier_of(const wire::StreamId& stream) const;
     void send(MemberId to, const wire::native::FeedMessage& message) {
-        outbox_.push(SendOnLink::of({to, FeedLink::Role::server}, message));
+        outbox_.push(SendOnConnection::of({to, FeedConnection::Role::server}, message));
     }
 
     FindBus find_bus_;

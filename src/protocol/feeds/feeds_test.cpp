@@ -81,7 +81,7 @@ TEST_F(FeedClients, close_a_connection_whose_run_no_publisher_could_have_made) {
         client.drop_all();
         subscribe(at(0s));
         client.handle(at(0s), kPublisher, frame_of({head_of(entries, count), FeedData{entries}}));
-        EXPECT_EQ(actions_of<CloseLink>(client).size(), 1U);
+        EXPECT_EQ(actions_of<CloseConnection>(client).size(), 1U);
     }
     EXPECT_EQ(client.counters().malformed, 7U);
     EXPECT_EQ(client.counters().events, 0U);
@@ -100,13 +100,13 @@ TEST_F(FeedClients, take_the_runs_of_an_idle_feed_until_its_source_has_ended_it)
     is_behind = false;
     subscribe(at(0s));
     advance_to(at(config.frontier_interval));
-    EXPECT_EQ(actions_of<SendOnLink>(client).at(0).head, frame_of({FeedStop{0}}));
+    EXPECT_EQ(actions_of<SendOnConnection>(client).at(0).head, frame_of({FeedStop{0}}));
     const SharedBatch event = SharedBatch::of({"t", {}});
     client.handle(at(1s), kPublisher, frame_of({head_of(event.view()), FeedData{event.view()}}));
     EXPECT_EQ(actions_of<FeedClient::Received>(client).size(), 1U);
     client.handle(at(1s), kPublisher, frame_of({FeedEnd{0, EventSequence(1), EventSequence(1)}}));
     advance_to(at(1min));
-    EXPECT_EQ(actions_of<CloseLink>(client).size(), 1U);
+    EXPECT_EQ(actions_of<CloseConnection>(client).size(), 1U);
     EXPECT_EQ(client.counters().failures, 0U);
     EXPECT_EQ(client.deadline(), kNever);
 }
@@ -116,7 +116,7 @@ TEST_F(FeedClients, avoid_a_source_twice_as_long_after_each_failure) {
     for (Duration pause = config.repair_retry; now < at(5min);
          pause = std::min(2 * pause, FeedClient::kAvoidMax)) {
         client.want(now, kPublisher, kStream);
-        ASSERT_EQ(actions_of<OpenLink>(client).size(), 1U);
+        ASSERT_EQ(actions_of<OpenConnection>(client).size(), 1U);
         client.closed(now, kPublisher);
         advance_to(now += pause);
         EXPECT_FALSE(client.can_ask(now - 1ms, kPublisher));
@@ -130,7 +130,7 @@ TEST_F(FeedClients, ask_a_limited_number_of_sources_for_a_limited_number_of_stre
     EXPECT_EQ(actions_of<FeedClient::Ready>(client).size(), kFeedsPerPeerMax);
     for (std::uint64_t id = 0; id < kFeedPeersMax; ++id)
         client.want(at(0s), MemberId(100 + id), kStream);
-    EXPECT_EQ(actions_of<OpenLink>(client).size(), kFeedPeersMax - 1);
+    EXPECT_EQ(actions_of<OpenConnection>(client).size(), kFeedPeersMax - 1);
 }
 
 struct FeedServers : ::testing::Test {
@@ -152,7 +152,7 @@ struct FeedServers : ::testing::Test {
 TEST_F(FeedServers, wait_for_the_next_event_and_answer_a_later_position_with_their_frontier) {
     subscribe(0, 2);
     subscribe(1, 3);
-    EXPECT_EQ(actions_of<SendOnLink>(server).back().head,
+    EXPECT_EQ(actions_of<SendOnConnection>(server).back().head,
               frame_of({FeedEnd{1, EventSequence(1), EventSequence(1)}}));
     EXPECT_EQ(server.feed_count(), 1U);
 }
@@ -170,9 +170,9 @@ TEST_F(FeedServers, close_a_connection_without_acks) {
     bus.hear(at(101s), kPublisher, test::fragment(2));
     server.advanced(at(101s), kStream);
     server.advance(at(103s));
-    EXPECT_TRUE(actions_of<CloseLink>(server).empty());
+    EXPECT_TRUE(actions_of<CloseConnection>(server).empty());
     server.advance(at(104s));
-    EXPECT_EQ(actions_of<CloseLink>(server).size(), 1U);
+    EXPECT_EQ(actions_of<CloseConnection>(server).size(), 1U);
     EXPECT_EQ(server.deadline(), kNever);
 }
 
@@ -181,11 +181,11 @@ TEST_F(FeedServers, serve_a_limited_number_of_clients_and_feeds) {
     EXPECT_EQ(server.feed_count(), kFeedsPerPeerMax);
     for (std::uint64_t id = 0; id < kFeedPeersMax; ++id)
         server.opened(at(100s), MemberId(100 + id));
-    EXPECT_EQ(actions_of<CloseLink>(server).size(), 1U);
+    EXPECT_EQ(actions_of<CloseConnection>(server).size(), 1U);
 }
 
 /// Fills the window, and acknowledges its pings after `delay`.
-void round_trip(LinkWindow& window, Instant& now, Duration delay) {
+void round_trip(ConnectionWindow& window, Instant& now, Duration delay) {
     int pings = window.take_ping(now) ? 1 : 0;
     while (window.has_room()) {
         window.sent(window.size() / 4);
@@ -194,13 +194,13 @@ void round_trip(LinkWindow& window, Instant& now, Duration delay) {
     for (now += delay; pings > 0; --pings) ASSERT_TRUE(window.acked(now));
 }
 
-TEST(LinkWindow, grows_to_its_limit_on_a_long_line_and_shrinks_behind_a_queue) {
-    LinkWindow window;
+TEST(ConnectionWindow, grows_to_its_limit_on_a_long_line_and_shrinks_behind_a_queue) {
+    ConnectionWindow window;
     Instant now;
     for (int round = 0; round < 20; ++round) round_trip(window, now, 40ms);
     EXPECT_EQ(window.size(), kFeedWindowBytesMax);
     for (int round = 0; round < 10; ++round) round_trip(window, now, 110ms);
-    EXPECT_EQ(window.size(), LinkWindow::kBytesMin);
+    EXPECT_EQ(window.size(), ConnectionWindow::kBytesMin);
     EXPECT_FALSE(window.acked(now));
 }
 

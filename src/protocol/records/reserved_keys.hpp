@@ -7,7 +7,7 @@
 namespace grapevine::protocol {
 
 inline constexpr std::string_view kReservedPrefix = "gv.";
-/// Patterns of local subscribers that overlap a marked pattern (rumor/channels.hpp), one per line.
+/// Patterns of local subscribers that overlap a marked pattern (events/channels.hpp), one per line.
 inline constexpr std::string_view kInterestKey = "gv.interest";
 /// Patterns whose events this member sends to subscribers only, one per line.
 inline constexpr std::string_view kChannelsKey = "gv.channels";

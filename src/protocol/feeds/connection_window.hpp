@@ -18,7 +18,7 @@ namespace grapevine::protocol {
 /// (Brakmo et al., 1994). The window doubles in a round trip without a queue, and otherwise halves.
 ///
 /// Memory: about four pings for each window, and ten for each second without an ack.
-class LinkWindow {
+class ConnectionWindow {
 public:
     /// 65 ms on a line of 2 Mbit/s.
     static constexpr std::size_t kBytesMin = std::size_t{16} * 1024;

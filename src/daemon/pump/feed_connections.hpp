@@ -7,49 +7,49 @@
 #include "base/bytes.hpp"
 #include "base/lifetime.hpp"
 #include "daemon/pump/pump_context.hpp"
-#include "protocol/feeds/feed_link.hpp"
+#include "protocol/feeds/feed_connection.hpp"
 #include "runtime/psk/psk_stream.hpp"
 
 namespace grapevine::daemon {
 
 /// The TLS connections that carry an overlay's feeds. The overlay decides when they open and close,
-/// and how many bytes are under way (protocol/feeds/feed_link.hpp).
+/// and how many bytes are under way (protocol/feeds/feed_connection.hpp).
 ///
 /// A connection writes one frame at a time, so a turn of the loop encrypts at most
 /// kPskFrameBytesMax for it.
-class FeedLinks {
+class FeedConnections {
 public:
-    explicit FeedLinks(const PumpContext& pump) : pump_(pump) {}
+    explicit FeedConnections(const PumpContext& pump) : pump_(pump) {}
 
     /// Accepts the connections for feeds that reach this listener.
     void listen(runtime::PskListener& listener);
 
     // The actions of the overlay. None of them gives it an input.
-    void open(const overlay::Overlay::OpenLink& wanted);
-    void send(protocol::SendOnLink message);
-    void close(protocol::FeedLink link);
+    void open(const overlay::Overlay::OpenConnection& wanted);
+    void send(protocol::SendOnConnection message);
+    void close(protocol::FeedConnection connection);
     /// Writes one line for a member, however often its feeds lose.
     void log(const protocol::FeedOutrun& outrun);
 
-    [[nodiscard]] std::size_t count() const { return connections_.size(); }
+    [[nodiscard]] std::size_t count() const { return sockets_.size(); }
 
 private:
-    struct Connection {
+    struct Socket {
         std::optional<runtime::PskConnector> connector;
         std::optional<runtime::PskStream> stream;
-        std::deque<protocol::SendOnLink> queue;
+        std::deque<protocol::SendOnConnection> queue;
         bool is_writing = false;
         Lifetime lifetime;
     };
 
-    void start(protocol::FeedLink link, runtime::PskStream stream);
+    void start(protocol::FeedConnection connection, runtime::PskStream stream);
     void flush();
-    void write(Connection& connection);
+    void write(Socket& socket);
     void on_refused(MemberId peer, const Refusal& refusal);
-    void on_closed(protocol::FeedLink link);
+    void on_closed(protocol::FeedConnection connection);
 
     const PumpContext& pump_;
-    std::map<protocol::FeedLink, Connection> connections_;
+    std::map<protocol::FeedConnection, Socket> sockets_;
     bool is_flush_posted_ = false;
     Instant flushed_at_{};
     runtime::Timer gather_timer_{pump_.loop, [this] { flush(); }};

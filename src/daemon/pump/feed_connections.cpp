@@ -1,4 +1,4 @@
-#include "daemon/pump/feed_links.hpp"
+#include "daemon/pump/feed_connections.hpp"
 
 #include <utility>
 
@@ -8,54 +8,58 @@
 
 namespace grapevine::daemon {
 
-using protocol::FeedLink;
+using protocol::FeedConnection;
 
-void FeedLinks::listen(runtime::PskListener& listener) {
+void FeedConnections::listen(runtime::PskListener& listener) {
     listener.divert(std::string(overlay::Overlay::kFeedsHolderSuffix), kFeedPeersMax, {},
                     [this](runtime::PskStream stream) {
-                        const FeedLink link{overlay::Overlay::member_of_holder(stream.holder()),
-                                            FeedLink::Role::server};
-                        close(link);
-                        start(link, std::move(stream));
+                        const FeedConnection connection{
+                            overlay::Overlay::member_of_holder(stream.holder()),
+                            FeedConnection::Role::server};
+                        close(connection);
+                        start(connection, std::move(stream));
                     });
 }
 
-void FeedLinks::open(const overlay::Overlay::OpenLink& wanted) {
-    const FeedLink link{wanted.peer, FeedLink::Role::client};
-    close(link);
-    Connection& connection = connections_[link];
+void FeedConnections::open(const overlay::Overlay::OpenConnection& wanted) {
+    const FeedConnection connection{wanted.peer, FeedConnection::Role::client};
+    close(connection);
+    Socket& socket = sockets_[connection];
     overlay::Overlay& overlay = pump_.overlay;
     const auto key = overlay.key_for_feeds(pump_.loop.now(), wanted.peer);
-    if (!key) return pump_.loop.post(connection.lifetime.guard([this, link] { on_closed(link); }));
+    if (!key)
+        return pump_.loop.post(
+            socket.lifetime.guard([this, connection] { on_closed(connection); }));
     const bool is_aes_256 = overlay.settings().cipher == crypto::Cipher::aes_256_gcm;
-    connection.connector.emplace(
+    socket.connector.emplace(
         pump_.loop, wanted.address, overlay.settings().name,
         runtime::PskKey{key->key.id, key->key.secret.bytes(), key->holder,
                         is_aes_256 ? runtime::PskCiphers::aes_256 : runtime::PskCiphers::fastest},
-        runtime::PskLimits(), [this, link](Outcome<runtime::PskStream> stream) {
-            if (stream) return start(link, *std::move(stream));
-            on_refused(link.peer, stream.error());
-            on_closed(link);
+        runtime::PskLimits(), [this, connection](Outcome<runtime::PskStream> stream) {
+            if (stream) return start(connection, *std::move(stream));
+            on_refused(connection.peer, stream.error());
+            on_closed(connection);
         });
 }
 
-void FeedLinks::start(FeedLink link, runtime::PskStream stream) {
-    connections_[link]
+void FeedConnections::start(FeedConnection connection, runtime::PskStream stream) {
+    sockets_[connection]
         .stream.emplace(std::move(stream))
         .start({.on_frame =
-                    [this, link](ByteView frame) {
-                        pump_.overlay.receive_frame(pump_.loop.now(), link, frame);
+                    [this, connection](ByteView frame) {
+                        pump_.overlay.receive_frame(pump_.loop.now(), connection, frame);
                         pump_.drain();
                     },
-                .on_end = [this, link](const Outcome<void>& /*any cause*/) { on_closed(link); }});
+                .on_end = [this, connection](
+                              const Outcome<void>& /*any cause*/) { on_closed(connection); }});
     const Instant now = pump_.loop.now();
-    pump_.overlay.node(now)->link_opened(now, link);
+    pump_.overlay.node(now)->connection_opened(now, connection);
     pump_.drain();
 }
 
-void FeedLinks::send(protocol::SendOnLink message) {
-    const auto found = connections_.find(message.link);
-    if (found == connections_.end() || !found->second.stream) return;
+void FeedConnections::send(protocol::SendOnConnection message) {
+    const auto found = sockets_.find(message.connection);
+    if (found == sockets_.end() || !found->second.stream) return;
     // A program that publishes one small event after the other would wake a thread here and on each
     // receiver for every event, which takes longer than its request. Such events share a frame, as
     // they share a datagram. An event after a pause leaves at once.
@@ -72,37 +76,37 @@ void FeedLinks::send(protocol::SendOnLink message) {
         pump_.loop.post(lifetime_.guard([this] { flush(); }));
 }
 
-void FeedLinks::close(FeedLink link) {
-    connections_.erase(link);
-    if (connections_.empty()) frame_ = Bytes();
+void FeedConnections::close(FeedConnection connection) {
+    sockets_.erase(connection);
+    if (sockets_.empty()) frame_ = Bytes();
 }
 
-void FeedLinks::flush() {
+void FeedConnections::flush() {
     is_flush_posted_ = false;
     flushed_at_ = pump_.loop.now();
     gather_timer_.cancel();
-    for (auto& [link, connection] : connections_) write(connection);
+    for (auto& [connection, socket] : sockets_) write(socket);
 }
 
-void FeedLinks::write(Connection& connection) {
-    if (connection.is_writing || connection.queue.empty() || !connection.stream) return;
-    static_assert(2 * protocol::SendOnLink::kBodyBytesMax <= kPskFrameBytesMax);
+void FeedConnections::write(Socket& socket) {
+    if (socket.is_writing || socket.queue.empty() || !socket.stream) return;
+    static_assert(2 * protocol::SendOnConnection::kBodyBytesMax <= kPskFrameBytesMax);
     frame_.clear();
     Writer writer(frame_);
-    for (auto& queue = connection.queue;
+    for (auto& queue = socket.queue;
          !queue.empty() && frame_.size() + queue.front().size() <= kPskFrameBytesMax;
          queue.pop_front()) {
         writer.bytes(queue.front().head);
         writer.bytes(queue.front().body.view());
     }
-    connection.is_writing = true;
-    connection.stream->write(frame_, [this, &connection] {
-        connection.is_writing = false;
-        write(connection);
+    socket.is_writing = true;
+    socket.stream->write(frame_, [this, &socket] {
+        socket.is_writing = false;
+        write(socket);
     });
 }
 
-void FeedLinks::on_refused(MemberId peer, const Refusal& refusal) {
+void FeedConnections::on_refused(MemberId peer, const Refusal& refusal) {
     constexpr Duration kLogPause = std::chrono::minutes(10);
     // A wrong key is no lasting fault: a member may not know of our restart yet.
     if (refusal.code != Refusal::Code::unavailable || pump_.loop.now() < next_log_at_) return;
@@ -113,7 +117,7 @@ void FeedLinks::on_refused(MemberId peer, const Refusal& refusal) {
                        pump_.overlay.settings().name, member->record->name, describe(refusal));
 }
 
-void FeedLinks::log(const protocol::FeedOutrun& outrun) {
+void FeedConnections::log(const protocol::FeedOutrun& outrun) {
     // Longer than the longest backoff of any profile, so that a lasting fault is logged once.
     constexpr Duration kMemory = std::chrono::hours(1);
     const Instant now = pump_.loop.now();
@@ -131,10 +135,10 @@ void FeedLinks::log(const protocol::FeedOutrun& outrun) {
         outrun.datagram_rate / 1000);
 }
 
-void FeedLinks::on_closed(FeedLink link) {
-    close(link);
+void FeedConnections::on_closed(FeedConnection connection) {
+    close(connection);
     const Instant now = pump_.loop.now();
-    pump_.overlay.node(now)->link_closed(now, link);
+    pump_.overlay.node(now)->connection_closed(now, connection);
     pump_.drain();
 }
 
