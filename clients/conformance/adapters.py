@@ -221,7 +221,7 @@ def repetitions_do_not_multiply(caller: Caller) -> None:
             caller.use_connections(name, 4)
         ports = [each.port for each in caller.send(method, name, "hang-up/hang-up", ERROR)]
         same(f"instances of a {method}", len(set(ports)), 3)
-        # These clients repeat a GET by themselves, as clients/README.md says.
+        # These clients repeat a GET by themselves, as docs/reference/libraries.md says.
         is_repeating = caller.name in ("dotnet", "java") or (caller.name == "go" and is_kept_alive)
         if len(ports) > (6 if is_repeating and method == "GET" else 3):
             raise Failure(f"a {method} has arrived {len(ports)} times")
