@@ -266,7 +266,7 @@ class World(contextlib.ExitStack):
         return self._relays[relay].counts
 
     def readme(self, driver: str, on: str) -> list[str | int]:
-        """The first line and the exit code of the example in the README."""
+        """The first line and the exit code of the first program in the README."""
         path = next(BUILT.glob(f"*/readme-{driver}"))
         program = Program(path, GRAPEVINE_STATE=str(self.root / on))
         self.callback(program.kill)

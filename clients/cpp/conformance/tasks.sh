@@ -25,7 +25,7 @@ build() {
 # application FOLDER N: a project with the Nth block of CMake in the README.
 application() {
     mkdir "$1"
-    readme_block cpp 3 >"$1/hello.cpp"
+    readme_block cpp 1 >"$1/hello.cpp"
     printf '%s\n' 'cmake_minimum_required(VERSION 3.18)' 'project(application CXX)' \
         "$(readme_block cmake "$2")" >"$1/CMakeLists.txt"
 }
@@ -50,8 +50,8 @@ task_install() {
     build "$LIBRARY" library
     cmake --install library --prefix "$PWD/prefix"
     application installed 1
-    readme_block cpp 1 >installed/server.cpp
-    readme_block cpp 2 >installed/caller.cpp
+    readme_block cpp 2 >installed/server.cpp
+    readme_block cpp 3 >installed/caller.cpp
     cp "$LIBRARY"/conformance/*.cpp installed
     ln -s "$LIBRARY/src" src # One test includes a private header.
     cp "$LIBRARY/examples/chat/main.cpp" installed/chat.cpp

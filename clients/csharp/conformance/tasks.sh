@@ -62,8 +62,9 @@ install_for_mono() {
     nuget pack mono.nuspec -OutputDirectory feed -NonInteractive
     nuget install Grapevine.Client -Source "$PWD/feed" -OutputDirectory got -NoCache -NonInteractive
     cp got/Grapevine.Client.0.8.0/lib/net471/Grapevine.Client.dll "$OUT/bin"
-    readme_block csharp 4 >server-csharp.cs
-    readme_block csharp 5 >caller-csharp.cs
+    readme_block csharp 4 >readme-csharp.cs
+    readme_block csharp 5 >server-csharp.cs
+    readme_block csharp 6 >caller-csharp.cs
     for name; do
         compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix,System.Net.Http \
             "-out:$OUT/bin/$name.exe" "$name"*.cs
@@ -81,7 +82,7 @@ dotnet_program() {
 
 shop() {
     local hello='app.MapGet("/", () => "hello");'
-    readme_block csharp 1 |
+    readme_block csharp 2 |
         replace 'Name = "web"' 'Name = Environment.GetEnvironmentVariable("SERVICE")' |
         replace "$hello" "$hello"' app.MapPost("/", new Orders(client).Handle);'
 }
@@ -99,8 +100,9 @@ install_newest_adapter() {
 install_for_dotnet() {
     local name
     dotnet pack library --output feed
-    readme_block csharp 1 >server-csharp.cs
-    readme_block csharp 2 >caller-csharp.cs
+    readme_block csharp 1 >readme-csharp.cs
+    readme_block csharp 2 >server-csharp.cs
+    readme_block csharp 3 >caller-csharp.cs
     cp library/conformance/Adapter.cs adapter-dotnet.cs
     shop >shop-dotnet.cs
     cp library/conformance/Orders.cs shop-dotnet-orders.cs
@@ -141,6 +143,5 @@ task_install() {
     cp library/conformance/SavedListsTest.cs own-test-lists.cs
     cp library/conformance/PublishingTest.cs own-test-publishing.cs
     cp library/examples/Chat.cs chat.cs
-    readme_block csharp 3 >readme-csharp.cs
     if has_dotnet; then install_for_dotnet "${names[@]}"; else install_for_mono "${names[@]}"; fi
 }

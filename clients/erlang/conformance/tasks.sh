@@ -47,10 +47,10 @@ task_install() {
     cd web || exit
     readme_block erlang 1 | sed "s|/path/to/clone|$OUTSIDE/clone|" >rebar.config
     echo '{erl_opts, [warnings_as_errors]}.' >>rebar.config
-    readme_block erlang 2 >src/web_app.erl
-    readme_block erlang 3 >src/web_server.erl
-    readme_block erlang 4 >src/caller.erl
-    readme_block erlang 5 >src/hello.erl
+    readme_block erlang 3 >src/web_app.erl
+    readme_block erlang 4 >src/web_server.erl
+    readme_block erlang 5 >src/caller.erl
+    readme_block erlang 2 >src/hello.erl
     cp "$LIBRARY"/{conformance/driver,examples/chat}.erl src
     echo '{application, web, [{description, "An application"}, {vsn, "1"}, {mod, {web_app, []}},
         {applications, [kernel, stdlib, inets, grapevine]}]}.' >src/web.app.src

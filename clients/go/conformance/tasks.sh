@@ -33,7 +33,7 @@ task_lint() {
 }
 
 shop_source() {
-    readme_block go 1 |
+    readme_block go 2 |
         replace '"fmt"' '"application/driver-go/shop"' |
         replace '"web"' 'shop.Name' |
         replace 'http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {' '' |
@@ -74,9 +74,9 @@ task_install() {
     mv driver-go/adapter adapter-go
     mkdir server shop caller-go readme-go
     shop_source >shop/main.go
-    readme_block go 1 >server/main.go
-    readme_block go 2 >caller-go/main.go
-    readme_block go 3 >readme-go/main.go
+    readme_block go 2 >server/main.go
+    readme_block go 3 >caller-go/main.go
+    readme_block go 1 >readme-go/main.go
     go mod init application
     GOPROXY=file://$OUTSIDE/modules GONOSUMDB=grapevine.example go get grapevine.example/grapevine
     go mod tidy
@@ -87,7 +87,7 @@ task_install() {
     go test -c -vet=off -o "$OUT/own-test" grapevine.example/grapevine
 
     cd "$OUTSIDE/replacing" || exit
-    readme_block go 1 >main.go
+    readme_block go 2 >main.go
     go mod init application
     go mod edit -replace "grapevine.example/grapevine=$LIBRARY"
     go mod tidy

@@ -21,7 +21,7 @@ formatter() {
 is_everything() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
 
 shop() {
-    readme_block java 1 | replace 'class Server' 'class Shop' |
+    readme_block java 2 | replace 'class Server' 'class Shop' |
         replace 'new Service("web")' 'new Service(System.getenv("SERVICE"))' |
         replace 'server.createContext(' 'var orders = new Orders(client); server.createContext(' |
         replace 'exchange.sendResponseHeaders(200, 0);' '' |
@@ -67,9 +67,9 @@ task_install() {
     maven install
     jar "-J$QUICK" --list --file "$installed-sources.jar" | grep -x grapevine/Client.java
     cp examples/Chat.java conformance
-    readme_block java 1 >conformance/Server.java
-    readme_block java 2 >conformance/Caller.java
-    readme_block java 3 >conformance/Hello.java
+    readme_block java 2 >conformance/Server.java
+    readme_block java 3 >conformance/Caller.java
+    readme_block java 1 >conformance/Hello.java
     shop >conformance/Shop.java
     maven --file conformance "$PLUGINS:maven-compiler-plugin:3.13.0:compile"
     cp -r conformance/target/classes "$OUT"

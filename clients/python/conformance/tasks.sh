@@ -20,9 +20,9 @@ tool() {
 write_shops() {
     local name=('register("web"' 'register(os.environ["SERVICE"]')
     mkdir "$OUT/gunicorn_shop"
-    readme_block python 5 | replace "${name[@]}" |
+    readme_block python 7 | replace "${name[@]}" |
         replace 'import grapevine' 'import os, grapevine' >"$OUT/gunicorn_shop/gunicorn.conf.py"
-    readme_block python 4 | replace 'def app(environ, start_response):' '
+    readme_block python 6 | replace 'def app(environ, start_response):' '
 import os, time, requests, grapevine.adapters.requests
 http = grapevine.adapters.requests.mount(requests.Session())
 
@@ -33,7 +33,7 @@ def app(environ, start_response):
         answer = http.post("http://stock/", data=order, timeout=30)
         start_response(f"{answer.status_code} {answer.reason}", [])
         return [answer.content]' >"$OUT/gunicorn_shop/app.py"
-    readme_block python 1 | replace "${name[@]}" | replace '@app.get("/")' '
+    readme_block python 3 | replace "${name[@]}" | replace '@app.get("/")' '
 import asyncio, grapevine.adapters.httpx
 http = grapevine.adapters.httpx.AsyncClient(timeout=30)
 
@@ -85,14 +85,14 @@ task_install() {
     tool pip install "${offline[@]}" --target "$OUT/wheel" ./*.whl
     tool pip install "${offline[@]}" --target "$OUT" "git+file://$PWD#subdirectory=clients/python"
     mv "$OUT"/{adapter_driver,driver,*_test}.py "$OUT/wheel"
-    readme_block python 6 >"$OUT/hello.py"
-    readme_block python 7 >"$OUT/hello_asyncio.py"
+    readme_block python 1 >"$OUT/hello.py"
+    readme_block python 2 >"$OUT/hello_asyncio.py"
     mkdir "$OUT/gunicorn_app"
-    readme_block python 4 >"$OUT/gunicorn_app/app.py"
-    readme_block python 5 >"$OUT/gunicorn_app/gunicorn.conf.py"
-    readme_block python 1 >"$OUT/fastapi_app.py"
-    readme_block python 2 >"$OUT/caller_httpx.py"
-    readme_block python 3 >"$OUT/caller_requests.py"
+    readme_block python 6 >"$OUT/gunicorn_app/app.py"
+    readme_block python 7 >"$OUT/gunicorn_app/gunicorn.conf.py"
+    readme_block python 3 >"$OUT/fastapi_app.py"
+    readme_block python 4 >"$OUT/caller_httpx.py"
+    readme_block python 5 >"$OUT/caller_requests.py"
     # Gunicorn makes a control socket in XDG_RUNTIME_DIR, which the suite sets.
     local python=(env "PYTHONPATH=$OUT:$TOOLS" HOST=127.0.0.1 PORT=0 python3)
     local gunicorn=("${python[@]}" -m gunicorn --preload --workers 2 --bind 127.0.0.1:0 app:app)

@@ -27,10 +27,10 @@ task_install() {
     cd "$OUTSIDE" || exit
     gem install --quiet --local --no-document --install-dir "$OUT/gems" grapevine.gem
     (install_from_git)
-    readme_block ruby 2 >"$OUT/config.ru"
-    readme_block ruby 3 >"$OUT/puma.rb"
-    readme_block ruby 4 >"$OUT/caller.rb"
-    readme_block ruby 5 >"$OUT/hello.rb"
+    readme_block ruby 3 >"$OUT/config.ru"
+    readme_block ruby 4 >"$OUT/puma.rb"
+    readme_block ruby 5 >"$OUT/caller.rb"
+    readme_block ruby 2 >"$OUT/hello.rb"
     # The colon keeps the gems of the system.
     local gems=(env -C "$OUT" "GEM_PATH=$OUT/gems:")
     program driver-ruby "${gems[@]}" ruby -w driver.rb

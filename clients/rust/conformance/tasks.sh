@@ -26,9 +26,9 @@ crates() {
 application() {
     mkdir -p "$OUTSIDE/$1/src/bin"
     cd "$OUTSIDE/$1" || exit
-    readme_block rust 1 >src/bin/server.rs
-    readme_block rust 2 >src/bin/caller-rust.rs
-    readme_block rust 3 >src/bin/readme-rust.rs
+    readme_block rust 2 >src/bin/server.rs
+    readme_block rust 3 >src/bin/caller-rust.rs
+    readme_block rust 1 >src/bin/readme-rust.rs
     cp "$LIBRARY/Cargo.lock" .
     cat >Cargo.toml <<END
 [package]

@@ -24,9 +24,9 @@ task_install() {
     maven --file scala install
     cd scala/conformance || exit
     cp ../examples/Chat.scala .
-    readme_block scala 1 >Server.scala
-    readme_block scala 2 >Caller.scala
-    readme_block scala 3 >Hello.scala
+    readme_block scala 2 >Server.scala
+    readme_block scala 3 >Caller.scala
+    readme_block scala 1 >Hello.scala
     readme_block scala 4 >Watcher.scala
     maven scala:compile org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
     cp -r target/dependency/*.jar target/classes "$OUT"

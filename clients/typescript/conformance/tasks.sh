@@ -74,16 +74,16 @@ install_other_adapter() {
 
 shop_source() {
     echo 'import { orders } from "./shop_handler.js";'
-    readme_block ts 1 |
+    readme_block ts 2 |
         replace '"web"' 'process.env.SERVICE!' |
         replace 'new Client();' 'new Client(); app.post("/", orders(client));'
 }
 
 compile_examples() {
     shop_source >shop.ts
-    readme_block ts 1 >server.ts
-    readme_block ts 2 >caller.ts
-    readme_block ts 3 >hello.ts
+    readme_block ts 2 >server.ts
+    readme_block ts 3 >caller.ts
+    readme_block ts 1 >hello.ts
     readme_block ts 4 >closing.ts
     cp "$LIBRARY"/conformance/{*_test,shop_handler}.ts .
     ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
