@@ -1,4 +1,6 @@
 // Compiles the package as ES modules and as CommonJS. Both package.json files run it.
+// Their `exports` give both forms the declarations of CommonJS, which any importer can read.
+// With two sets, a program that uses both forms would have two incompatible classes `Client`.
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";

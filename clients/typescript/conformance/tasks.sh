@@ -86,10 +86,14 @@ compile_examples() {
     readme_block ts 1 >hello.ts
     readme_block ts 4 >closing.ts
     cp "$LIBRARY"/conformance/{*_test,shop_handler}.ts .
+    # A CommonJS file gets the same class from `require` and from `import()`.
+    echo 'import type { Client } from "grapevine-client";
+        export const connect = async (): Promise<Client> =>
+            new (await import("grapevine-client")).Client();' >both_forms.cts
     ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
     # Checks the declarations of the package too.
     "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext \
-        --target es2022 ./*.ts
+        --target es2022 ./*.ts ./*.cts
 }
 
 task_install() {
