@@ -113,6 +113,7 @@ def test_a_single_channel_gets_its_messages_from_any_host(hosts, script):
     two(f"call('group_send', {group!r}, {{'type': 'group'}})")
     assert one(f"repr(call('receive', '{own}'))") == repr(message)
     assert one(f"call('receive', '{neighbour}')") == {"type": "group"}
+    assert one(f"call('group_discard', {group!r}, None)") is None
     one(f"call('group_discard', {group!r}, '{neighbour}')")
     two(f"call('group_send', {group!r}, {{'type': 'too late'}})")
     two(f"call('send', '{neighbour}', {{'type': 'last'}})")

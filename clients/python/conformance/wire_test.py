@@ -160,15 +160,16 @@ class WireTest(unittest.TestCase):
             self.assertEqual(self.http._idle, [])
 
     def test_a_response_counts_although_a_busy_loop_reads_it_after_the_deadline(self) -> None:
-        async def run() -> str:
+        async def run(daemon: socket.socket, receipt: bytes) -> str:
             call = asyncio.create_task(self.client.publish("t"))
             await asyncio.sleep(0)
-            self.answer(daemon, RECEIPT)
+            self.answer(daemon, receipt)
             with mock.patch("time.monotonic", return_value=time.monotonic() + DEADLINE_SECONDS):
                 return await call
 
-        daemon = self.connect()
-        self.assertEqual(self.runner.run(run()), "p-7-1")
+        longer_than_one_read = response(202, b'{"id": "p-7-1"}'.ljust(80_000))
+        for receipt in (RECEIPT, longer_than_one_read):
+            self.assertEqual(self.runner.run(run(self.connect(), receipt)), "p-7-1")
 
     def test_the_daemons_responses_need_no_thread_and_no_http_client_in_any_loop(self) -> None:
         group = self.enterContext(grapevine.testing.Group())

@@ -214,6 +214,10 @@ class _Connection:
         return self._receive(_FIRST_READ_BYTES_MAX, deadline)
 
     def _receive(self, size: int, deadline: Deadline) -> bytes:
+        if not deadline.left():  # What has arrived in time still counts.
+            self.socket.setblocking(False)
+            with contextlib.suppress(BlockingIOError):
+                return self.socket.recv(size)
         _limit(self.socket, deadline)
         return self.socket.recv(size)
 

@@ -171,7 +171,7 @@ class ChannelLayer:
 
     async def group_discard(self, group: str, channel: str) -> None:
         self._notice_fork()
-        if (found := _CHANNEL.fullmatch(channel)) and found[1] != self._process:
+        if (found := _CHANNEL.fullmatch(str(channel))) and found[1] != self._process:
             await self._send(found[1], _DISCARD, {"group": str(group), "channel": channel})
         else:
             self._discard(str(group), channel)
