@@ -144,10 +144,13 @@ private:
         const std::string word = to_lower(trim(text, " \t\r\n"));
         return word == "true" || word == "false";
     }
-    /// False also if the key cannot be read, which must not prevent the write.
+    /// False also if the daemon cannot tell, which must not prevent the write. This reads the
+    /// history, because a starting daemon delays the read of a key that it lacks.
     bool has_boolean() {
-        const auto entry = remote.get(path());
-        return entry && is_boolean(text_at(*entry, "value"));
+        const auto history = remote.get(path() + "/history");
+        if (!history) return false;
+        const json::array& newest_first = items_at(*history, "versions");
+        return !newest_first.empty() && is_boolean(text_at(newest_first.front(), "value"));
     }
 };
 
