@@ -279,6 +279,15 @@ def test_clients_receive_the_same_as_with_redis(hosts, folder, redis_port, count
                                         "cy": [["over"], ["left"], ["end"]]}
 
 
+def test_a_socket_that_is_being_disconnected_gets_only_what_is_addressed_to_it(hosts, start,
+                                                                               clients):
+    [server] = start_group(start, clients, hosts[:1])
+    server("void (io.disconnectSockets(), io.emit('chat', 'secret'), "
+           "io.of('/').sockets.forEach(({ id }) => io.to(id).emit('chat', 'bye')))")
+    becomes(lambda: server(SOCKETS), 0)
+    becomes(lambda: clients("others()"), [["bye"]])
+
+
 def test_the_end_of_a_server_settles_what_waits_for_it(hosts, start, clients):
     one, asked = start_group(start, clients, hosts[:2])
     silent = start(hosts[2])

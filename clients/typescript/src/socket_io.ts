@@ -40,12 +40,18 @@ export interface SocketIoAdapter extends Adapter {
 }
 
 type Namespace = { name: string; server: object };
+type OwnSocket = { id: string; disconnect(close: boolean): void };
+// The base class has no public method that gives the matching sockets without a promise.
+type WithApply = { apply(options: BroadcastOptions, visit: (socket: OwnSocket) => void): void };
 
 /** The argument of `io.adapter`. */
 export interface AdapterFactory {
   (namespace: Namespace): Adapter;
-  /** For a readiness probe: a server uses this adapter, and its subscription is open. */
-  readonly connected: boolean;
+  /**
+   * For a readiness probe: a server uses this adapter, and its subscription is open. It is optional
+   * only so that another adapter's factory still fits this type.
+   */
+  readonly connected?: boolean;
 }
 
 /** For `io.adapter(createAdapter())`. `io.close()` closes its connections to the daemon. */
@@ -66,7 +72,7 @@ export function createAdapter(options: AdapterOptions = {}): AdapterFactory {
     return new GrapevineAdapter(namespace, link);
   };
   const get = () => openLinks().size > 0 && [...links.values()].every((it) => it.isConnected);
-  return Object.defineProperty(factory, "connected", { get }) as AdapterFactory;
+  return Object.defineProperty(factory, "connected", { get });
 }
 
 /** All applications of an overlay share its topics, so the default names must differ. */
@@ -105,11 +111,13 @@ function encodeOptions({ rooms, except = new Set(), flags = {} }: BroadcastOptio
 
 /**
  * The base class awaits each publish before it acts on this server's sockets, so the next line of
- * a handler would come first. The operations here act at once, and throw to their caller.
+ * a handler would come first. The operations here take effect in the order of their calls, and
+ * throw to their caller.
  */
 class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
   readonly #servers = new Set<string>();
   readonly #acks = new Map<string, RemoteAcks>();
+  readonly #leaving = new Set<string>(); // The sockets that `disconnectSockets` is about to end.
 
   constructor(
     private readonly namespace: Namespace,
@@ -129,7 +137,7 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
   }
 
   override broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
-    Adapter.prototype.broadcast.call(this, packet, options);
+    Adapter.prototype.broadcast.call(this, packet, this.#withoutLeaving(options));
     if (!options.flags?.local)
       this.publish({ type: MessageType.BROADCAST, data: { packet, opts: encodeOptions(options) } });
     return DONE;
@@ -141,7 +149,8 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
     onCount: (clientCount: number) => void,
     onAnswer: (answer: unknown) => void,
   ): void {
-    Adapter.prototype.broadcastWithAck.call(this, packet, options, onCount, onAnswer);
+    const own = this.#withoutLeaving(options);
+    Adapter.prototype.broadcastWithAck.call(this, packet, own, onCount, onAnswer);
     if (options.flags?.local) return;
     const requestId = randomBytes(8).toString("hex");
     const acks = new RemoteAcks(onCount, onAnswer);
@@ -153,7 +162,7 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
     this.publish({ type: MessageType.BROADCAST, data });
   }
 
-  // These three publish first, because they run listeners whose messages must follow.
+  // These two publish first, because they run listeners whose messages must follow.
   override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
     const data = { opts: encodeOptions(options), rooms };
     if (!options.flags?.local) this.publish({ type: MessageType.SOCKETS_JOIN, data });
@@ -168,11 +177,30 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
     return DONE;
   }
 
+  /**
+   * As with Redis, the calling handler can still acknowledge and emit to its socket. But the
+   * sockets are chosen now, and get no further broadcast to their rooms.
+   */
   override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
+    if (options.flags?.local) return super.disconnectSockets(options, close);
     const data = { opts: encodeOptions(options), close };
-    if (!options.flags?.local) this.publish({ type: MessageType.DISCONNECT_SOCKETS, data });
-    Adapter.prototype.disconnectSockets.call(this, options, close);
+    this.publish({ type: MessageType.DISCONNECT_SOCKETS, data });
+    const sockets: OwnSocket[] = [];
+    (this as unknown as WithApply).apply(options, (socket) => sockets.push(socket));
+    for (const { id } of sockets) this.#leaving.add(id);
+    setImmediate(() => {
+      for (const socket of sockets) {
+        this.#leaving.delete(socket.id);
+        socket.disconnect(close);
+      }
+    });
     return DONE;
+  }
+
+  #withoutLeaving(options: BroadcastOptions): BroadcastOptions {
+    if (this.#leaving.size === 0) return options;
+    const unaddressed = [...this.#leaving].filter((id) => !options.rooms.has(id));
+    return { ...options, except: new Set([...(options.except ?? []), ...unaddressed]) };
   }
 
   override async serverCount(): Promise<number> {

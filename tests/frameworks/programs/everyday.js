@@ -46,6 +46,11 @@ const handlers = {
     io.in("game").disconnectSockets();
     return disconnected;
   },
+  "disconnect a room, then emit to its socket"(socket) {
+    io.in("ann").disconnectSockets();
+    socket.emit("bye");
+    return once(socket, "disconnect");
+  },
   "broadcast, then emit to one socket"(socket) {
     io.emit("first");
     socket.emit("second");
