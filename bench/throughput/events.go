@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +13,8 @@ import (
 	"time"
 )
 
-// NATS drops what a subscriber cannot read, so a publisher stays within this lead of the slowest.
+// Both systems drop what a subscriber cannot read, so a publisher stays within this lead of the
+// slowest.
 const (
 	leadEventsMax = 16384
 	leadBytesMax  = 8 << 20
@@ -73,13 +75,32 @@ func script(interpreter string, arguments ...string) *exec.Cmd {
 	return command
 }
 
+// permitRounds keeps a script within the lead: each byte lets it publish one round of events.
+// Lost events would stop the script for good, so the end of its input lifts the bound.
+func permitRounds(input io.WriteCloser, all subscribers) {
+	const eventsPerRound = 1000 // As in the scripts.
+	defer input.Close()
+	var permitted int64
+	for end := time.Now().Add(*loadTime + silenceMax); time.Now().Before(end); {
+		received, _, _ := all.totals()
+		rounds := (received+leadEventsMax)/eventsPerRound - permitted
+		if _, err := input.Write(make([]byte, rounds)); err != nil {
+			return // The script has ended.
+		}
+		permitted += rounds
+		time.Sleep(time.Millisecond)
+	}
+}
+
 func scriptEvents(interpreter, file string) func(string) []figure {
 	return func(system string) []figure {
 		_, all := connect(busOf(system, bufferedPublisher), 1)
 		address := map[string]string{"grapevine": folderOf(0), "nats": natsURL(0)}[system]
 		command := script(interpreter, file, system, address, fmt.Sprint(loadTime.Seconds()))
 		output := bufio.NewReader(must(command.StdoutPipe()))
+		input := must(command.StdinPipe())
 		check(command.Start())
+		go permitRounds(input, all)
 		var sent int64
 		var begunSeconds, usedSeconds float64
 		must(fmt.Fscan(output, &begunSeconds, &sent, &usedSeconds))

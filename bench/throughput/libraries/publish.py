@@ -1,5 +1,6 @@
 """publish.py SYSTEM ADDRESS SECONDS publishes events of 128 bytes as fast as it can.
 
+Each round of events waits for a byte of the standard input, or for its end.
 It prints the time of its start in Unix seconds, the number of events, and its processor time.
 """
 
@@ -19,6 +20,7 @@ def publish_to_grapevine(state: str, seconds: float) -> None:
         publisher = client.publisher()
         sent, begun, used = 0, time.time(), time.process_time()
         while time.time() < begun + seconds:
+            sys.stdin.buffer.read(1)
             for _ in range(EVENTS_PER_ROUND):
                 publisher.publish("bench", PAYLOAD)
             sent += EVENTS_PER_ROUND
@@ -30,6 +32,7 @@ async def publish_to_nats(url: str, seconds: float) -> None:
     client = await nats.connect(url)
     sent, begun, used = 0, time.time(), time.process_time()
     while time.time() < begun + seconds:
+        sys.stdin.buffer.read(1)
         for _ in range(EVENTS_PER_ROUND):
             await client.publish("bench", PAYLOAD)
         await client.flush()
