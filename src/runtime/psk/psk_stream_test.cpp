@@ -68,13 +68,15 @@ TEST_F(PskStreams, a_stream_may_be_ended_by_what_it_delivers) {
 
 /// What comes of a frame whose head says this length, from one who holds the key.
 std::string verdict_on_length(PskStreams& test, std::uint32_t length) {
+    const std::size_t earlier = test.servers.size();
     boost::asio::ip::tcp::socket socket(test.loop.context());
     socket.connect(to_tcp(test.listener->bound()));
     const auto transport = make_tls_client_transport(
         std::move(socket), make_psk_client_tls("blue", keys_of({3}).keys[0]).value(), "127.0.0.1");
     bool is_open = false;
     transport->handshake([&](boost::system::error_code failure) { is_open = !failure; });
-    EXPECT_TRUE(test.wait_for([&] { return is_open && !test.servers.empty(); }));
+    // A client finishes its handshake before the server does.
+    EXPECT_TRUE(test.wait_for([&] { return is_open && test.servers.size() > earlier; }));
     Bytes head(4 + std::min<std::size_t>(length, kPskFrameBytesMax));
     for (unsigned index = 0; index < 4; ++index) {
         head[index] = static_cast<std::uint8_t>(length >> (24 - 8 * index));
