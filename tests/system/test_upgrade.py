@@ -70,6 +70,13 @@ class Application:
     def received(self) -> set[str]:
         return {payload for follower in self.followers for payload in follower.payloads()}
 
+    def explain_difference(self, accepted: set[str]) -> str:
+        streams = [f"{len(one.events())} events up to {one.payloads()[-5:]}, gaps "
+                   f"{[item for item in one.items if item['type'] == 'gap']}, "
+                   f"failure {one.failure!r}" for one in self.followers]
+        return (f"{self.member.name} lacks {sorted(accepted - self.received())[:100]}, and has "
+                f"{sorted(self.received() - accepted)[:100]} too. Its streams: {streams}")
+
 
 def change_each(hosts: list[Application], program: str, first_step: int) -> None:
     members = {host.member.name: host.member for host in hosts}
@@ -136,7 +143,8 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
         accepted = {payload for host in hosts for payload in host.accepted}
         for host in hosts:
             name, entry = host.member.name, host.member.entry
-            eventually(lambda: host.received() == accepted, f"{name} has all events")
+            eventually(lambda: host.received() == accepted,
+                       lambda: host.explain_difference(accepted))
             eventually(lambda: entry("steps")["count"] == 10 and
                        all(entry(f"step-{step}") for step in range(10)), "the map is whole",
                        seconds=30)
