@@ -39,6 +39,8 @@ class Commands:
             elif span.text.startswith("./dev "):
                 step = span.text.split()[1]
                 why = "" if f"\n  {step} " in self.steps else f"./dev has no {step}"
+            elif span.text.startswith("bench/throughput/run "):
+                why = _wrong_throughput_flag(span)
             elif re.match(r"(bench|lab)/\S+ -", span.text):
                 why = subprocess.run([ACCEPTS, *span.text.split()], cwd=CHECKOUT, text=True,
                                      stdout=subprocess.PIPE, check=False).stdout
@@ -66,6 +68,14 @@ class Commands:
     @functools.cache
     def _help(self, path: str) -> str:
         return run("help", "all", *path.split())[1]
+
+
+def _wrong_throughput_flag(span: Span) -> str:
+    """The flags come from the source, because the help needs Go, which ./dev test does not."""
+    source = (CHECKOUT / "bench/throughput/main.go").read_text()
+    known = re.findall(r'\bflag\.\w+\("(\w+)"', source)
+    unknown = [flag for flag in re.findall(r" --?(\w+)", span.text) if flag not in known]
+    return f"bench/throughput/run has no -{unknown[0]}" if unknown else ""
 
 
 def _wrong_setting(span: Span) -> str:

@@ -206,6 +206,7 @@ def test_wrong_examples_are_reported(commands: Commands) -> None:
         "no JSON": block("json", "{'name': 1}"),
         "not there": "`grapevine version` says:\n\n```\ngrapevine is well\n```\n",
         "has no --wacth": "Try `grapevine members --wacth`.\n",
+        "has no -rwos": "Try `bench/throughput/run -runs 1 -rwos single`.\n",
         "is no setting": "Set `profiel = \"fast\"`.\n",
     }
     # Only a wait that must fail is short.
