@@ -258,19 +258,21 @@ TEST(Spreading, two_halves_part_and_meet) {
 
 TEST(Spreading, a_host_that_is_cut_off_from_many_says_so_in_5_s_also_in_an_overload) {
     for_a_seed(config_of(kRollCallMembersMax + 2), [](const WorldConfig& config) {
-        WarmFleet fleet(config);
-        World& world = fleet.world;
-        KeeperDriver& daemon = fleet.daemon.emplace(world, 0, fleet.computer);
         using Kinds = std::vector<control::ProblemKind>;
-        const auto problems_after = [&](Duration time, Duration pause) {
-            for (const Moment end = world.now() + time; world.now() < end; world.run_for(500ms))
-                daemon.pause(pause);
-            Kinds kinds;
-            for (const auto& problem : daemon.services().status().view().problems)
-                kinds.push_back(problem.kind);
-            return kinds;
-        };
         for (const Duration pause : {0ms, 480ms}) {
+            // Each round has its own fleet. After a cut, local health stretches the host's probes,
+            // and it may then have too few late timers in 10 s to notice an overload.
+            WarmFleet fleet(config);
+            World& world = fleet.world;
+            KeeperDriver& daemon = fleet.daemon.emplace(world, 0, fleet.computer);
+            const auto problems_after = [&](Duration time, Duration each_pause) {
+                for (const Moment end = world.now() + time; world.now() < end; world.run_for(500ms))
+                    daemon.pause(each_pause);
+                Kinds kinds;
+                for (const auto& problem : daemon.services().status().view().problems)
+                    kinds.push_back(problem.kind);
+                return kinds;
+            };
             EXPECT_EQ(problems_after(10s, pause), Kinds{});
             EXPECT_EQ(world.overlay(0).node().slowdown() > 1, pause > 0ms);
             world.partition({0});
