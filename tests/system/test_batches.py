@@ -1,6 +1,5 @@
 """Many events in one request, between real daemons."""
 
-import struct
 import subprocess
 import threading
 import unittest
@@ -9,16 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness.agents import Follower, agents, all_see, cluster
+from harness.batches import entry
 from harness.claims import SOAK
 from harness.daemons import BINARY, NO_DEATHS, environment
 from harness.waiting import PATIENCE, eventually
 from renderers import Renderer
 
 HANDLER = '[handler.h]\ncommand = ["sh", "-c", "cat >> inputs"]\nevents = ["job"]\n'
-
-
-def entry(topic, payload=b""):
-    return struct.pack(">BI", len(topic), len(payload)) + topic.encode() + payload
 
 
 class Batches(unittest.TestCase):

@@ -14,6 +14,7 @@ import pytest
 
 from client import Client
 from harness.agents import KEY, Agent, Follower
+from harness.batches import entry
 from harness.claims import check, tell
 from harness.daemons import FAILED, free_port, run
 from harness.waiting import PATIENCE, eventually
@@ -182,6 +183,31 @@ def test_what_only_native_overlays_can_is_refused_with_the_cure():
         check(agent.process.poll() is None, "the daemon lives")
 
 
+def test_a_batch_is_published_whole_or_not_at_all():
+    port = free_port()
+    with Agent(*old_overlay(port), overlay="old") as agent, \
+            Client(Address("127.0.0.1", port), SYMMETRIC, "listener") as listener:
+        check(listener.attach() and listener.subscribe("t"), "a client listens")
+        follower = Follower(agent)
+        for status, wrong in ((400, entry("digest")), (413, entry("t", bytes(48_001)))):
+            answer = agent.ask_overlay("POST", "/batches", entry("t", b"no") + wrong + entry("t"))
+            check(answer.status == status and "(event 2)" in answer.text,
+                  "the refusal names the event", answer.status, answer.text)
+        texts = [str(number) for number in range(50)]
+        batch = b"".join(entry("t", text.encode()) for text in texts)
+        answer = agent.ask_overlay("POST", "/batches", batch)
+        check(answer.status == 202 and answer.json["runs"] == [{"sequence": 1, "count": 50}],
+              "the receipt names all events", answer.text)
+        eventually(lambda: texts[-1] in follower.payloads(), "a subscriber has the last event")
+        follower.close()
+        seen = [(event["publisher"], event["sequence"], event["payload"])
+                for event in follower.events()]
+        check(seen == [(answer.json["publisher"], *each) for each in enumerate(texts, 1)],
+              "each once, in order, with the id of the receipt, and none of a refused batch", seen)
+        eventually(lambda: {letter.payload.decode() for letter in listener.messages("t")}
+                   == set(texts), "the client has one message for each event")
+
+
 def await_earlier_writes(agent):
     """Old clients are answered before the disk is written. A new token is not, and writes are in
     order."""
@@ -254,7 +280,7 @@ def test_hosts_with_one_host_name_have_different_member_names():
         check(a.start().view()["member_name"] == names[0], "a restart keeps the name")
         change_store(a, "DELETE FROM entries WHERE bucket = 'name-suffix'")
         check(a.view()["member_name"] == socket.gethostname(),
-              "with the state folder of an earlier release it is the host name")
+              "with a state folder that has no suffix it is the host name")
 
 
 def test_a_reload_makes_and_ends_a_bridge():

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "base/event_batch.hpp"
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
 #include "daemon/gossiperl/client_door.hpp"
@@ -64,7 +65,7 @@ control::MemberEvent kind_of(client::MemberEvent event) {
 }
 
 /// What an application may send: the protocol's own types are for daemons and clients alone.
-Outcome<void> check_message(const std::string& topic, const Bytes& payload) {
+Outcome<void> check_message(std::string_view topic, ByteView payload) {
     if (topic.empty() || topic.size() > kOldTextBytesMax ||
         wire::gossiperl::is_internal_type(topic)) {
         return refuse(Refusal::Code::invalid,
@@ -198,8 +199,30 @@ void GossiperlPump::publish(control::Publication wanted,
                             control::Reply<control::PublishReceipt> reply) {
     if (auto* const event = std::get_if<control::Publish>(&wanted))
         return reply(publish_now(std::move(*event)));
-    reply(refuse(Refusal::Code::conflict, "gossiperl overlays take no batches",
-                 "publish each event by itself"));
+    reply(publish_batch(std::get<control::PublishBatch>(wanted).entries));
+}
+
+/// The protocol has one message for each event, and a message cannot be taken back. So all entries
+/// are checked before the first is sent: after a refusal the client may send any of them again.
+Outcome<control::PublishReceipt> GossiperlPump::publish_batch(ByteView batch) {
+    std::size_t number = 1;
+    for (ByteView rest = batch; !rest.empty(); ++number) {
+        const BatchEntry entry = pop_entry(rest);
+        if (auto checked = check_message(entry.topic, entry.payload); !checked) {
+            checked.error().message += fmt::format(" (event {})", number);
+            return std::unexpected(checked.error());
+        }
+    }
+    control::PublishReceipt receipt{control::id_text(id_of(*settings_.member_name))};
+    for_each_entry(batch, [&](const BatchEntry& entry) {
+        const std::uint64_t sequence =
+            send(std::string(entry.topic), Bytes(entry.payload.begin(), entry.payload.end()));
+        auto& runs = receipt.runs;
+        if (runs.empty() || runs.back().sequence + runs.back().count != sequence)
+            runs.push_back({.sequence = sequence});
+        ++runs.back().count;
+    });
+    return receipt;
 }
 
 Outcome<control::PublishReceipt> GossiperlPump::publish_now(control::Publish wanted) {
@@ -210,10 +233,14 @@ Outcome<control::PublishReceipt> GossiperlPump::publish_now(control::Publish wan
                       "publish without them, or in an overlay with protocol = \"grapevine\"",
                       wanted.is_traced ? "trace" : "after");
     }
-    overlay_->publish(loop_.now(), runtime::wall_now(), std::move(wanted.topic),
-                      std::move(wanted.payload));
+    return control::PublishReceipt{control::id_text(id_of(*settings_.member_name)), 0,
+                                   send(std::move(wanted.topic), std::move(wanted.payload))};
+}
+
+std::uint64_t GossiperlPump::send(std::string topic, Bytes payload) {
+    overlay_->publish(loop_.now(), runtime::wall_now(), std::move(topic), std::move(payload));
     drain();
-    return control::PublishReceipt{control::id_text(id_of(*settings_.member_name)), 0, passed_};
+    return passed_;
 }
 
 Outcome<void> GossiperlPump::send_digest(control::gossiperl::Digest digest) {

@@ -55,6 +55,9 @@ private:
     GossiperlPump(runtime::Loop& loop, std::string name, Sinks sinks,
                   std::shared_ptr<Bridges> bridges);
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
+    Outcome<control::PublishReceipt> publish_batch(ByteView batch);
+    /// Publishes a message that has passed the checks, and returns its sequence.
+    std::uint64_t send(std::string topic, Bytes payload);
     Outcome<runtime::UdpSocket> bind(const runtime::UdpOptions& options, Via via);
     Outcome<void> open_sockets();
     void begin(std::vector<client::SavedSession> sessions);
