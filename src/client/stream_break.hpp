@@ -9,7 +9,7 @@
 namespace grapevine::client {
 
 /// The entry of a cursor which says that its reader knows of the unknown end of this stream. Each
-/// start of a daemon learns that end again. Older daemons refuse entries of a new form, so it is
+/// start of a daemon learns that end again. The entry has the form of
 /// an event of the channel of the shared map, of which no event is ever in a log.
 inline control::EventId break_of(const std::string& publisher, std::uint32_t epoch) {
     return {publisher, epoch, 1, wire::kStateChannel};
