@@ -372,11 +372,6 @@ std::vector<std::string> EventLog::wanted() const {
     return topics;
 }
 
-bool EventLog::is_wanted_below(const std::string& prefix) const {
-    const auto first = readers_->topics.lower_bound(prefix);
-    return first != readers_->topics.end() && first->starts_with(prefix);
-}
-
 void EventLog::check_invariants() const {
     std::size_t bytes = protected_bytes_;
     std::uint64_t offset = unbroken_from();

@@ -97,8 +97,8 @@ public:
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
     /// The topics of all readers, each pattern once, in order.
     [[nodiscard]] std::vector<std::string> wanted() const;
-    /// Whether a reader has a pattern that begins with this text.
-    [[nodiscard]] bool is_wanted_below(const std::string& prefix) const;
+    [[nodiscard]] std::shared_ptr<void> declare_adapter() override { return adapters_; }
+    [[nodiscard]] bool has_adapter() const { return adapters_.use_count() > 1; }
     /// Calls `changed` whenever `wanted` may have changed. There is one listener. It may read, but
     /// not append, or create or destroy handles.
     void on_want(std::function<void()> changed) { readers_->changed = std::move(changed); }
@@ -166,6 +166,7 @@ private:
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;
     int waking_depth_ = 0;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();
+    std::shared_ptr<void> adapters_ = std::make_shared<char>();  ///< Each adapter holds a copy.
 };
 
 /// The entries of a run are copied up to this size, so that the protocol and the log can each reuse

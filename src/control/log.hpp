@@ -163,6 +163,8 @@ public:
         (void)topics;
         return nullptr;
     }
+    /// Declares that a reader is the adapter of a web framework, until the handle is destroyed.
+    [[nodiscard]] virtual std::shared_ptr<void> declare_adapter() { return nullptr; }
 };
 
 }  // namespace grapevine::control

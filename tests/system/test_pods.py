@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from harness.agents import KEY, Agent, Follower
+from harness.agents import KEY, Agent
 from harness.daemons import CHECKOUT, NO_DEATHS, OK, environment, free_port, run
 from harness.waiting import Failed, eventually
 
@@ -144,13 +144,29 @@ def test_the_rotation_of_a_key_that_the_daemon_has_made_gives_no_warning():
         assert (code, err) == (OK, "")
 
 
+def open_session(agent, stack):
+    """Returns the path of a session that lasts until the stack is closed."""
+    connection = stack.enter_context(contextlib.closing(agent.connect()))
+    connection.request("POST", "/v1/overlays/demo/sessions",
+                       headers={"Authorization": f"Bearer {agent.token}"})
+    stream = stack.enter_context(connection.getresponse())
+    return "/sessions/" + json.loads(stream.readline().removeprefix(b"data: "))["id"]
+
+
 def test_a_host_is_expected_back_only_if_an_adapter_was_subscribed_at_its_stop():
-    topics = {"other": "socketio-like.>", "node": "socketio.chat.>", "django": "channels.shop.>"}
+    adapter = {"topics": ["rooms.general"], "is_adapter": True}
+    # The host that is expected stops last, so the status that names it knows of the others.
+    bodies = {"plain": {"topics": ["channels.general", "socketio.chat.>"]},
+              "unsubscribed": adapter, "serving": adapter}
     with member("one") as one, contextlib.ExitStack() as stack:
-        for name, topic in topics.items():
+        for name, body in bodies.items():
             agent = stack.enter_context(member(name, *seed_of(one)))
             eventually(lambda: one.sees(name) and agent.sees("one"))
-            stack.callback(Follower(agent, f"topic={topic}").close)
+            session = open_session(agent, stack)
+            assert agent.ask_overlay("PUT", f"{session}/subscriptions/1", body).status == 200
+            if name == "unsubscribed":
+                assert agent.ask_overlay("DELETE", f"{session}/parts/1").status == 204
             agent.stop()
-        eventually(lambda: all(name in one.run("status")[1] for name in ("node", "django")))
-        assert "other" not in one.run("status")[1].split()
+        eventually(lambda: "serving" in one.run("status")[1])
+        status = one.run("status")[1]
+        assert "plain" not in status and "unsubscribed" not in status, status

@@ -28,6 +28,8 @@ public:
     void send_batches() { wants_batches_ = true; }
     /// For a client that has shown that it reads. One that never reads keeps the small window.
     void widen_window() { window_bytes_ = kBatchWindowBytes; }
+    /// The log then has an adapter for as long as this subscription exists.
+    void declare_adapter(control::Log& log) { adapter_ = log.declare_adapter(); }
     /// See client::LogReader.
     void account(control::ClientProgram program, const control::Backlog* earlier) {
         reader_.account(std::move(program), earlier);
@@ -48,6 +50,7 @@ private:
 
     std::string name_;
     client::LogReader reader_;
+    std::shared_ptr<void> adapter_;
     std::string items_;  ///< Of the running `read`.
     std::size_t window_bytes_ = kSubscriptionWindowBytes;
     std::size_t sent_bytes_ = 0;

@@ -31,6 +31,17 @@ constexpr std::uint64_t kApplicationTtlMs = 3'600'000;
 
 // -- Bodies and items --
 
+struct SubscriptionBody {
+    SubscribeMessage wanted;
+    bool is_adapter = false;
+};
+void add_fields(BodyFields& from, SubscriptionBody& body) {
+    api::add_fields(from, body.wanted);
+    from.add_optional("is_adapter", body.is_adapter,
+                      {"The subscriber is the adapter of a web framework. If its daemon stops, the "
+                       "host is expected to return."});
+}
+
 struct RegistrationBody {
     control::ServiceSpec spec;
     std::string status = "passing";
@@ -80,9 +91,8 @@ struct SubscriptionStart {
 void add_fields(AnswerFields& to, const SubscriptionStart& start) {
     to.name("SubscriptionStart");
     to.add("cursor", start.cursor, {"The position before its first item."});
-    to.add_optional(
-        "names_all_streams", true,
-        {"From 0.6.0 on, a cursor that begins now names all streams that the daemon knows."});
+    to.add_optional("names_all_streams", true,
+                    {"A cursor that begins now names all streams that the daemon knows."});
 }
 
 struct SessionNotice {
@@ -185,7 +195,7 @@ Outcome<std::shared_ptr<Session>> session_with_room(const Service& service, cons
 }
 
 Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) {
-    auto wanted = GV_TRY(decode<SubscribeMessage>(call.request.body));
+    auto [wanted, is_adapter] = GV_TRY(decode<SubscriptionBody>(call.request.body));
     const auto session = GV_TRY(session_with_room(service, call));
     wanted.id = call.path_value("part");
     const auto part = GV_TRY(SessionSubscription::open(session->log(), std::move(wanted)));
@@ -193,6 +203,7 @@ Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) 
         part->send_batches();
         if (session->has_part(call.path_value("part"))) part->widen_window();
     }
+    if (is_adapter) part->declare_adapter(*session->log());
     part->account(session->program, session->backlog_of(call.path_value("part")));
     SubscriptionStart start{part->cursor()};
     session->put(call.path_value("part"), part);
@@ -358,7 +369,7 @@ Routes session_routes() {
                    "Its cursor is valid after restarts, and overrides `from`. After the item "
                    "`paused`, put it again with its cursor.")
             .flag("batches", "1: events may come as raw batches.")
-            .takes<SubscribeMessage>()
+            .takes<SubscriptionBody>()
             .answers<SubscriptionStart>(),
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/lookups/{part}", "putLookup",
               Access::read, handle_put_part<put_lookup>)

@@ -651,10 +651,8 @@ void Host::retry_failed() {
 void Host::announce_restart(service::Ending ending) {
     for (const auto& [name, entry] : overlays_) {
         if (!entry.services) continue;
-        // The users of such a web server hear nobody else until this daemon returns. The topics
-        // tell, because the adapters of 0.7.0 say nothing else about themselves.
-        if (entry.log->is_wanted_below("socketio.") || entry.log->is_wanted_below("channels."))
-            entry.services->note_recent_use();
+        // The users of an adapter's web server hear nobody else until this daemon returns.
+        if (entry.log->has_adapter()) entry.services->note_recent_use();
         entry.services->announce_restart(ending);
     }
 }
