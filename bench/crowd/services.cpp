@@ -125,7 +125,6 @@ Packets Services::publish(service::EntryWrites writes) {
         .next_number = static_cast<std::uint32_t>(instances_.size() + 1),
         .exceptions = {},
         .reads = std::vector{service::read_mark(kEverywhere)},
-        .has_notes = true,
         .failing = failing_};
     for (const std::uint32_t number : failing_) statuses.add(number, service::Status::critical);
     writes.emplace_back(EntryName{member, EntryKind::statuses}, must(service::encode(statuses)));

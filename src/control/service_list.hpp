@@ -30,7 +30,6 @@ struct ServiceHost {
     bool is_up = false;                 ///< Alive or suspect, or its daemon restarts.
     std::vector<Endpoint> addresses{};  ///< Best first.
     Labels labels{};
-    bool is_older = false;               ///< Has published services with a release before 0.3.0.
     std::vector<ListedCheck> checks{};   ///< Of the whole host.
     std::optional<std::string> drain{};  ///< Why an operator has taken the whole host out.
     bool has_reserve = false;  ///< Its daemon is gone, and this host may still use its instances.

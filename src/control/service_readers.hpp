@@ -18,7 +18,7 @@ namespace grapevine::control {
 
 /// With this header, an event stream is that of a renderer. Its value names the templates.
 inline constexpr std::string_view kRendererHeader = "grapevine-renderer";
-/// Stays the same when a renderer gets other templates. Those before 0.4.0 do not send it.
+/// Stays the same when a renderer gets other templates.
 inline constexpr std::string_view kRendererIdHeader = "grapevine-renderer-id";
 
 /// The numbers of this and of `ReaderState` are sent to other daemons.
@@ -29,7 +29,7 @@ enum class ReaderKind : std::uint8_t {
     stream,    ///< This and the following cannot confirm.
     dns,
     poller,
-    daemon,  ///< Of an older release, or silent: its readers are not known.
+    daemon,  ///< A silent one: its readers are not known.
 };
 inline constexpr std::string_view kReaderKinds[] = {"renderer", "session", "query", "stream",
                                                     "dns",      "poller",  "daemon"};

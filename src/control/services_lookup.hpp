@@ -34,8 +34,7 @@ struct HostBrief {
     MemberId id;
     bool is_known = false;  ///< Otherwise only its entries are, and `host` gives nothing.
     bool is_up = false;
-    bool is_listed = false;  ///< As in ServiceHost, like the next.
-    bool is_older = false;
+    bool is_listed = false;  ///< As in ServiceHost.
     const std::vector<Endpoint>& addresses;
     const Labels& labels;
 };

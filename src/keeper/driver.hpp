@@ -84,8 +84,7 @@ public:
         std::vector<MemberId> hosts;
         Bytes payload;
         Duration patience{};
-        /// Nothing: the release of that host does not know the query.
-        std::function<void(MemberId host, const std::optional<Bytes>& answer)> answered;
+        std::function<void(MemberId host, const Bytes& answer)> answered;
         Task ended;
     };
     [[nodiscard]] virtual Handle ask_hosts(Question question) = 0;

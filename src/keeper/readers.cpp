@@ -213,19 +213,16 @@ void Readers::survey(control::ReaderQuestion question,
     advance_all_();
 }
 
-void Readers::take(Running& running, MemberId host, const std::optional<Bytes>& answer) {
-    if (!answer) {
-        running.survey.not_served(host);
-    } else if (auto readers = service::decode_readers(*answer)) {
+void Readers::take(Running& running, MemberId host, const Bytes& answer) {
+    if (auto readers = service::decode_readers(answer))
         running.survey.answered(driver_.now(), host, *std::move(readers));
-    }
     advance_soon();
 }
 
 void Readers::ask_through_others(Running& running, service::Survey::Ask ask) {
-    const auto take_all = [this, &running](MemberId /*relay*/, const std::optional<Bytes>& answer) {
+    const auto take_all = [this, &running](MemberId /*relay*/, const Bytes& answer) {
         // A host without a readable answer stays awaited.
-        const auto relayed = service::decode_relayed(answer.value_or(Bytes()));
+        const auto relayed = service::decode_relayed(answer);
         for (const auto& [host, bytes] : relayed.value_or(service::RelayedAnswers())) {
             if (auto readers = service::decode_readers(bytes))
                 running.survey.relayed(driver_.now(), host, *std::move(readers));
@@ -269,9 +266,8 @@ std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
             {.hosts = std::move(ask->hosts),
              .payload = *std::move(inquiry),
              .patience = ask->patience,
-             .answered = [this, &running](
-                             MemberId host,
-                             const std::optional<Bytes>& answer) { take(running, host, answer); },
+             .answered = [this, &running](MemberId host,
+                                          const Bytes& answer) { take(running, host, answer); },
              .ended =
                  [this, &running] {
                      running.survey.ended(driver_.now());

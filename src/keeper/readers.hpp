@@ -94,7 +94,7 @@ private:
     void perform(service::ReaderBook::Action action);
     /// Nothing while it is not over.
     std::optional<Outcome<control::ReadersView>> step(Running& running);
-    void take(Running& running, MemberId host, const std::optional<Bytes>& answer);
+    void take(Running& running, MemberId host, const Bytes& answer);
     void ask_through_others(Running& running, service::Survey::Ask ask);
 
     Driver& driver_;

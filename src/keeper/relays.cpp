@@ -9,8 +9,8 @@ void Relays::pass_on(MemberId from, std::uint64_t number, service::Inquiry inqui
     if (open_.size() >= kRelaysMax) return answer({from, number});
     Open& open = open_.emplace_back(Open{from, number});
     std::vector<MemberId> hosts = std::exchange(inquiry.onward, {});
-    const auto take = [&open](MemberId host, const std::optional<Bytes>& readers) {
-        if (readers) open.answers.emplace_back(host, *readers);
+    const auto take = [&open](MemberId host, const Bytes& readers) {
+        open.answers.emplace_back(host, readers);
     };
     open.query = driver_.ask_hosts({.hosts = std::move(hosts),
                                     .payload = service::encode(inquiry).value(),

@@ -115,7 +115,7 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     if (before.is_shutting_down != host.statuses.is_shutting_down) {
         for (auto& [id, instance] : host.instances) renew(instance);
     }
-    if (before.has_notes != host.statuses.has_notes) lists_.drop_rows(host);
+    if (held.has_value() != host.reported.has_value()) lists_.drop_rows(host);
     if (before.has_readers() != host.statuses.has_readers()) saved_.note_change(found->first);
     for (auto& [id, instance] : host.instances) {
         if (instance.is_consul &&

@@ -259,7 +259,7 @@ TEST_F(CatalogueTest, a_restart_counts_also_if_its_announcement_arrives_after_th
 
 TEST_F(CatalogueTest, a_farewell_keeps_them_until_the_host_says_that_it_is_for_good) {
     serve(kOther);
-    PublishedStatuses statuses{.next_number = 2, .exceptions = {}, .has_notes = true};
+    PublishedStatuses statuses{.next_number = 2, .exceptions = {}};
     take(kOther, "", encode(statuses).value());
     member(kOther, control::MemberStatus::left);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
@@ -571,7 +571,6 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
     put(kOther, "web-1", instance);
     PublishedStatuses statuses{.next_number = 2,
                                .exceptions = {{1, Status::critical}},
-                               .has_notes = true,
                                .checks = {{1, {Status::critical, Status::critical}}}};
     take(kOther, "", encode(statuses).value());
     drain();

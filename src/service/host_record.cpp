@@ -20,9 +20,9 @@ bool HostRecord::is_gone_for_good() const {
 }
 
 Instant HostRecord::gone_for_good_at() const {
-    // A daemon that writes notes also says that it leaves for good. If neither entry has arrived,
+    // A daemon says in its statuses whether it leaves for good or restarts. If neither has arrived,
     // as from a slow disk, it may only restart.
-    const bool is_unexplained = statuses.has_notes && !statuses.has_left && !visible.is_retired;
+    const bool is_unexplained = reported && !statuses.has_left && !visible.is_retired;
     if (!is_gone_for_good() || is_unexplained) return kNever;
     return is_seen_going ? since + kAnnouncementDelay : Instant::min();
 }
@@ -85,10 +85,9 @@ control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status
 }
 
 bool HostRecord::may_be_restarting() const {
-    // A farewell can overtake the entry that explains it. Releases without notes write none when
-    // they leave for good.
+    // A farewell can overtake the entry that explains it.
     const bool is_unexplained =
-        has_restarted || (status == control::MemberStatus::left && statuses.has_notes);
+        has_restarted || (status == control::MemberStatus::left && reported);
     return statuses.is_restarting || (is_unexplained && !statuses.has_left);
 }
 
@@ -120,7 +119,7 @@ void HostRecord::open_description() {
 
 std::optional<InstanceNote> HostRecord::note_of(std::string_view id) const {
     const auto held = notes.find(id);
-    if (held == notes.end() || !statuses.has_notes) return std::nullopt;
+    if (held == notes.end() || !reported) return std::nullopt;
     auto note = decode_note(held->second.content);
     const std::uint32_t number = instances.find(id)->second.number;
     if (!note || note->number != number || note->status != statuses.status_of(number))
@@ -129,8 +128,6 @@ std::optional<InstanceNote> HostRecord::note_of(std::string_view id) const {
 }
 
 void HostRecord::add_troubles(control::ServiceHost& view) const {
-    // An older daemon has left these entries as its successor wrote them.
-    if (reported && !statuses.has_notes) return;
     if (const auto held = notes.find(""); held != notes.end()) {
         const auto bulletin = decode_bulletin(held->second.content);
         if (bulletin && bulletin->drain) view.drain = bulletin->drain->reason;

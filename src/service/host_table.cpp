@@ -62,8 +62,7 @@ std::optional<control::ServiceHost> HostTable::host(MemberId id) const {
                                .status = found->second.status,
                                .is_up = visible.is_up,
                                .addresses = visible.addresses(),
-                               .labels = visible.description.labels,
-                               .is_older = found->second.reported && !found->second.statuses.reads};
+                               .labels = visible.description.labels};
     shown.has_reserve = found->second.has_reserve;
     found->second.add_troubles(shown);
     return shown;
@@ -75,7 +74,6 @@ void HostTable::visit_hosts(const std::function<void(const control::HostBrief&)>
                .is_known = host.visible.is_known(),
                .is_up = host.visible.is_up,
                .is_listed = host.is_listed(),
-               .is_older = host.reported && !host.statuses.reads,
                .addresses = host.visible.description.addresses,
                .labels = host.visible.description.labels});
     }
@@ -214,8 +212,7 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
     // Otherwise its absence would begin again with each start of this daemon.
     if (facts.is_expected_back && !host.is_seen_going && host.reported)
         facts.since = host.reported->written;
-    const bool is_older = host.reported && !host.statuses.has_notes;
-    if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
+    if (const auto held = host.notes.find(""); held != host.notes.end())
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
     facts.instances.reserve(host.instances.size());
     for (const auto& [instance_id, instance] : host.instances) {
@@ -237,13 +234,14 @@ std::vector<HostTable::Reading> HostTable::hosts_reading(const std::string& name
     if (own == hosts_.end() || !own->second.statuses.reads) return found;
     const std::array marks{read_mark(name), read_mark("*")};
     for (const auto& [id, each] : hosts_) {
+        // A host whose statuses have not arrived may read anything.
         const auto& reads = each.statuses.reads;
         if (reads ? std::ranges::find_first_of(*reads, marks) == reads->end() : !is_up(id))
             continue;
         const std::string& given = each.visible.description.name;
         const std::string called =
             each.visible.is_known() ? host_names_.unique_name(id, given) : given;
-        found.push_back({id, called.empty() ? control::id_text(id) : called, !reads});
+        found.push_back({id, called.empty() ? control::id_text(id) : called});
     }
     return found;
 }

@@ -27,7 +27,6 @@ public:
     struct Reading {
         MemberId host;
         std::string name;
-        bool is_older = false;  ///< It does not say what is read there.
     };
 
     void set_self(MemberId self) { self_ = self; }

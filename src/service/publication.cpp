@@ -16,18 +16,17 @@ namespace {
 constexpr std::uint8_t kFormat = 1;
 constexpr std::uint8_t kRestartingFlag = 1;
 constexpr std::uint8_t kLeftFlag = 2;
-constexpr std::uint8_t kNotesFlag = 4;
+constexpr std::uint8_t kNotesFlag =
+    4;  ///< Always set: 0.8.0 ignores the notes of a host without it.
 constexpr std::uint8_t kEphemeralFlag = 8;
 constexpr std::uint8_t kShuttingDownFlag = 16;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
-/// 0.2.0 ignores keys of these forms.
 constexpr std::string_view kHostMark = ".";
 constexpr std::string_view kNoteMark = "!";
-/// So does 0.3.0.
 constexpr std::string_view kRetirementMark = "~";
 constexpr std::string_view kExpectationMark = "?";
 
-/// Older daemons drop an instance with more tags or metadata than this, or with a longer tag.
+/// The bounds of the first lists of tags and metadata in an entry. Second lists hold the rest.
 constexpr std::size_t kFirstTagsMax = 32;
 constexpr std::size_t kFirstTagBytesMax = 128;
 
@@ -41,8 +40,7 @@ void published_status_field(auto& coder, auto& status) {
 
 }  // namespace
 
-/// An instance as it is encoded. What older daemons would refuse is at the end, where they do not
-/// look.
+/// An instance as it is encoded.
 struct InstanceEntry {
     PublishedInstance first;
     std::vector<std::string> more_tags{};
@@ -123,14 +121,13 @@ void fields(auto& coder, Of<InstanceEntry> auto& entry) {
 }
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
-    auto flags = static_cast<std::uint8_t>(
-        (published.is_restarting ? kRestartingFlag : 0) | (published.has_left ? kLeftFlag : 0) |
-        (published.has_notes ? kNotesFlag : 0) | (published.is_ephemeral ? kEphemeralFlag : 0) |
-        (published.is_shutting_down ? kShuttingDownFlag : 0));
+    auto flags = static_cast<std::uint8_t>((published.is_restarting ? kRestartingFlag : 0) |
+                                           (published.has_left ? kLeftFlag : 0) | kNotesFlag |
+                                           (published.is_ephemeral ? kEphemeralFlag : 0) |
+                                           (published.is_shutting_down ? kShuttingDownFlag : 0));
     coder.fixed("services.flags", flags);
     coder.store(published.is_restarting, (flags & kRestartingFlag) != 0);
     coder.store(published.has_left, (flags & kLeftFlag) != 0);
-    coder.store(published.has_notes, (flags & kNotesFlag) != 0);
     coder.store(published.is_ephemeral, (flags & kEphemeralFlag) != 0);
     coder.store(published.is_shutting_down, (flags & kShuttingDownFlag) != 0);
     coder.varint("services.next", published.next_number);
@@ -258,7 +255,7 @@ Result<Bytes> encode(const PublishedInstance& instance) {
         entry.tag_order.push_back(static_cast<std::uint8_t>(place));
     }
     if (auto whole = try_encode_fields(entry, kEntryContentBytes)) return whole;
-    // An instance that fitted into an entry of 0.4.0 must still fit.
+    // The hints for probes give way, because an instance can fill the entry without them.
     entry.first.is_tcp = false;
     entry.first.check.reset();
     return try_encode_fields(entry, kEntryContentBytes);

@@ -66,12 +66,10 @@ struct PublishedStatuses {
     /// Instances with this number or a higher one are not included yet.
     std::uint32_t next_number = 0;
     std::vector<std::pair<std::uint32_t, Status>> exceptions;  ///< By number.
-    /// The `read_mark` of each service that has readers on the host, sorted. 0.2.0 has none.
+    /// The `read_mark` of each service that has readers on the host, sorted. Nothing: not said.
     std::optional<std::vector<std::uint32_t>> reads{};
     /// The host has left the overlay on purpose. For members that did not see it go.
     bool has_left = false;
-    /// Its daemon writes notes. An older one would leave those of its successor as they are.
-    bool has_notes = false;
     /// The status of each check, for the instances of Consul's clients whose checks do not all
     /// pass, and for flapping instances whose checks pass now. By number.
     std::vector<std::pair<std::uint32_t, std::vector<Status>>> checks{};
@@ -85,7 +83,7 @@ struct PublishedStatuses {
     /// Those that are only a last resort; sorted. See control::Evidence::Report.
     std::vector<std::uint32_t> unconfirmed{};
     /// Those at whose port the kernel has had a TCP listener, unless their own entry has `is_tcp`;
-    /// sorted. Unlike `listening`, it changes no rank. Releases up to 0.5.0 ignore it.
+    /// sorted. Unlike `listening`, it changes no rank.
     std::vector<std::uint32_t> tcp{};
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 

@@ -358,12 +358,11 @@ TEST_F(SurveyTest, a_silent_host_is_named_also_if_it_is_declared_dead) {
     EXPECT_EQ(now - begun, 30s);
 }
 
-TEST_F(SurveyTest, an_older_daemon_is_not_asked_and_gets_the_delay) {
+TEST_F(SurveyTest, a_host_that_has_not_said_what_it_reads_is_asked) {
     publish(kThird, Status::passing, std::nullopt);
-    EXPECT_EQ(asked().hosts, std::vector{kSelf});
+    EXPECT_EQ(asked().hosts, (std::vector{kSelf, kThird}));
     survey.answered(now, kSelf, {});
-    EXPECT_EQ(result().readers.at(0).state, ReaderState::assumed);
-    EXPECT_EQ(now - begun, 2s);
+    EXPECT_FALSE(result().is_confirmed());
 }
 
 TEST_F(SurveyTest, begins_again_only_when_the_instances_of_this_host_change) {

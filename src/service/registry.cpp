@@ -207,7 +207,6 @@ void Registry::feed_publisher() {
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
         statuses.reads = reads_;
-        statuses.has_notes = true;
         statuses.is_ephemeral = is_ephemeral_;
         statuses.has_left = has_left_ && is_missed;
         statuses.is_restarting = is_restarting_ && is_missed;

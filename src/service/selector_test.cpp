@@ -141,7 +141,6 @@ TEST_F(SelectorTest, a_start_that_has_taken_too_long_begins_a_failover_without_a
     };
     note(NoteKind::starting);
     PublishedStatuses statuses;
-    statuses.has_notes = true;
     statuses.add(0, Status::critical);
     catalogue.take_entry(now, {{MemberId(2), EntryKind::statuses}, encode(statuses).value()});
     EXPECT_EQ(used(), "h1");

@@ -48,12 +48,11 @@ void Survey::begin(Instant now) {
     hosts_.clear();
     unreached_.clear();
     for (HostTable::Reading& reading : catalogue_.host_table().hosts_reading(inquiry_.name))
-        hosts_.emplace(reading.host, Host{std::move(reading.name), reading.is_older});
+        hosts_.emplace(reading.host, Host{std::move(reading.name)});
     // What this host has published of its own readers may be a moment old.
     if (const auto own = catalogue_.host(self_)) hosts_[self_] = {own->name};
     ask_at_ = now;
-    assumed_at_ = now + delay_;
-    relay_at_ = (is_listing() ? now : assumed_at_) + kRelayAfter;
+    relay_at_ = (is_listing() ? now : now + delay_) + kRelayAfter;
     relay_rounds_ = 0;
 }
 
@@ -71,11 +70,6 @@ void Survey::relayed(Instant now, MemberId host, std::vector<control::ReaderView
     const bool is_behind =
         std::ranges::count(readers, control::ReaderState::behind, &control::ReaderView::state) > 0;
     if (!is_behind || relay_at_ >= until_) answered(now, host, std::move(readers));
-}
-
-void Survey::not_served(MemberId host) {
-    const auto found = hosts_.find(host);
-    if (found != hosts_.end() && is_present(host)) found->second.is_older = true;
 }
 
 bool Survey::is_present(MemberId id) const {
@@ -152,8 +146,7 @@ void Survey::advance(Instant now) {
     std::vector<MemberId> awaited;
     Instant done_at = std::max(arrived_at_, unmet_until());
     for (auto& [id, host] : hosts_) {
-        if (host.is_older && !is_listing()) done_at = std::max(done_at, assumed_at_);
-        if (host.is_older || host.readers) continue;
+        if (host.readers) continue;
         if (is_present(id)) {
             awaited.push_back(id);
         } else {
@@ -208,11 +201,7 @@ void Survey::finish(Instant now) {
     control::ReadersView view{inquiry_.name};
     for (auto& [id, host] : hosts_) {
         if (now >= counts_until(id)) continue;
-        if (host.is_older) {
-            const auto state = is_listing() ? reading : now >= assumed_at_ ? assumed : behind;
-            host.readers = {{control::ReaderKind::daemon, "", state,
-                             "its release is older, and does not name its readers"}};
-        } else if (!host.readers && !catalogue_.host_table().is_up(id)) {
+        if (!host.readers && !catalogue_.host_table().is_up(id)) {
             host.readers = {{control::ReaderKind::daemon, "", behind,
                              "it is silent, and its programs may still use the old list"}};
         } else if (!host.readers) {

@@ -45,7 +45,7 @@ public:
     /// this host may be the first.
     enum class UnmetHosts : std::uint8_t { none, possible, certain };
 
-    /// `catalogue` outlives it. `delay`: the time that the readers of older daemons get.
+    /// `catalogue` outlives it. `delay`: the time that readers get which cannot confirm.
     Survey(Instant now, const Catalogue& catalogue, MemberId self,
            const control::ReaderQuestion& question, Duration delay);
 
@@ -54,8 +54,6 @@ public:
 
     // -- About the last `Ask` --
     void answered(Instant now, MemberId host, std::vector<control::ReaderView> readers);
-    /// The host does not know this query.
-    void not_served(MemberId host);
     void ended(Instant now);
     /// The answer of `host` through another one.
     void relayed(Instant now, MemberId host, std::vector<control::ReaderView> readers);
@@ -72,7 +70,6 @@ public:
 private:
     struct Host {
         std::string name;
-        bool is_older = false;
         std::optional<std::vector<control::ReaderView>> readers{};
         bool is_asked = false;  ///< Since it was last present.
     };
@@ -102,7 +99,6 @@ private:
     std::map<MemberId, Host> hosts_;
     std::set<std::string> unreached_;  ///< The silent hosts for which it waits no longer.
     Instant ask_at_ = kNever;
-    Instant assumed_at_{};
     Instant arrived_at_{};  ///< When the requests under way have arrived.
     Instant deadline_{};
     std::optional<Ask> ask_;

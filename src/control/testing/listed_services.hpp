@@ -70,8 +70,7 @@ public:
     }
     void visit_hosts(const std::function<void(const HostBrief&)>& visit) const override {
         for (const auto& [id, each] : all_hosts) {
-            visit({each.member(), true, each.is_up, each.is_listed(), each.is_older, each.addresses,
-                   each.labels});
+            visit({each.member(), true, each.is_up, each.is_listed(), each.addresses, each.labels});
         }
     }
     std::optional<ServiceHost> host(MemberId id) const override { return host(id_text(id)); }

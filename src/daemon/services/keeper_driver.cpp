@@ -45,9 +45,6 @@ void pass_answer(const keeper::Driver::Question& question,
     if (!item) return question.ended();
     if (const auto* const answer = std::get_if<control::QueryAnswer>(&*item))
         return question.answered(member_of(answer->member), answer->payload);
-    // The query has no filter, so these do not serve it.
-    for (const auto& without : std::get<control::QueryEnd>(*item).not_expected)
-        question.answered(member_of(without.member), std::nullopt);
     question.ended();
 }
 

@@ -106,7 +106,7 @@ const OwnKey kDaemonKeys[] = {
         {.default_text = "off", .change = kAtReload, .alone = "on"}),
     own("reader_delay", at<&Config::reader_delay_seconds>, KeyType::duration, {0, 100 * kSecond},
         "How long a drain waits for readers that cannot confirm that they have let go: clients of "
-        "DNS, pollers and event streams on this host, and older daemons. Give the longest time for "
+        "DNS, pollers and event streams on this host. Give the longest time for "
         "which one of them keeps an answer, in whole seconds. It is at least dns.ttl.",
         {.default_text = "2s", .change = kAtReload}),
     own("reserve_time", at<&Config::reserve_time_seconds>, KeyType::duration, {0, 86'400 * kSecond},

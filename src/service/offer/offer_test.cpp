@@ -229,13 +229,13 @@ TEST_F(OfferTest, a_refusal_after_an_unannounced_end_leaves_a_last_resort_that_m
 
 TEST_F(OfferTest, an_instance_that_may_use_udp_stays_in_whatever_order_a_restart_is_heard) {
     add({2, 3});
-    report(2, {.has_notes = true});
+    report(2);
     ports[2] = PortAnswer::refuses;
     become({2}, left);
     EXPECT_EQ(used(), "23") << "the farewell has overtaken the announcement";
-    report(2, {.is_restarting = true, .has_notes = true});
+    report(2, {.is_restarting = true});
     EXPECT_EQ(used(), "23");
-    report(2, {.has_notes = true});
+    report(2);
     EXPECT_EQ(used(), "23") << "the new statuses have overtaken the return";
 }
 
@@ -494,7 +494,7 @@ TEST_F(OfferTest, an_instance_that_was_failing_returns_only_if_its_published_che
     const InstanceNote of_host{.status = Status::critical,
                                .check = control::ListedCheck{.id = "disk"}};
     const std::string note_id = std::string(control::kHostCheckPrefix) + "disk";
-    report(2, {.has_notes = true, .failing = {0}}, Status::critical);
+    report(2, {.failing = {0}}, Status::critical);
     catalogue.take_entry(now, {note_name(id(2), note_id), encode(of_host).value()});
     EXPECT_EQ(used(), "") << "a check of its host fails too";
 }
@@ -599,10 +599,10 @@ TEST_F(OfferTest, the_last_instance_stays_while_a_farewell_may_be_that_of_a_rest
 
 TEST_F(OfferTest, a_farewell_without_an_explanation_leaves_a_reserve) {
     add({2});
-    report(2, {.has_notes = true});
+    report(2);
     become({2}, left);
     EXPECT_EQ(used(2 * kRestartGrace), "2");
-    report(2, {.has_left = true, .has_notes = true});
+    report(2, {.has_left = true});
     EXPECT_EQ(used(), "");
 }
 
