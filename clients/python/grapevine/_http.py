@@ -20,7 +20,7 @@ from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable, UnknownOutcome
 from ._fork import check_for_fork, private_socket
 from ._port_owner import check_port_owner
-from ._waiting import Deadline, Signal, Steps, run_blocking
+from ._waiting import TO_THREAD, Deadline, Signal, Steps, run_blocking
 
 _T = TypeVar("_T")
 _IDLE_CONNECTIONS_MAX = 8
@@ -173,7 +173,7 @@ class _Connection:
         kind, token = _content_type(body), self.endpoint.token
         request = self.has_shortcut and _wire.format_request(method, path, kind, token, body)
         if not request:
-            yield None
+            yield TO_THREAD
             response = self.send(method, path, body, deadline)
             if response.length != 0 and not response.will_close:
                 _limit(self.socket, deadline)
@@ -182,7 +182,7 @@ class _Connection:
         self.socket.setblocking(False)
         try:
             if (sent := self.socket.send(request)) < len(request):
-                yield None
+                yield TO_THREAD
                 _limit(self.socket, deadline)
                 self.socket.sendall(request[sent:])
         except ConnectionError as failure:
@@ -192,7 +192,7 @@ class _Connection:
             if usual[0] >= 300:
                 raise _refusal(method, path, *usual)
             return usual[1:]
-        yield None
+        yield TO_THREAD
         response = _wire.resume_response(data, lambda size: self._receive(size, deadline))
         try:
             return response.headers.get("Content-Type", ""), _checked(method, path, response).read()
@@ -269,7 +269,7 @@ class Http:
         statuses: tuple[int, ...] = _BUSY,
     ) -> _T:
         def steps() -> Steps[_T]:
-            yield None
+            yield TO_THREAD
             return attempt()
 
         return run_blocking(self._repeat(method, steps, deadline, statuses))
@@ -283,7 +283,7 @@ class Http:
     ) -> Steps[_T]:
         """Repeats a request until the deadline, while that cannot repeat its effect."""
         if not (self._idle and self._has_shortcut):
-            yield None  # A task may wait long for a thread, and must hold no connection meanwhile.
+            yield TO_THREAD  # A task may wait long for one, and must hold no connection meanwhile.
         has_new_token, next_pauses = False, pauses()
         while True:
             pause = next(next_pauses)
@@ -303,16 +303,16 @@ class Http:
                 self.reset()
                 if (failure.was_sent and method != "GET") or _is_too_late(pause, deadline):
                     raise
-            yield None
+            yield TO_THREAD
             self.pause(deadline.at_most(pause))
 
     def _attempt(self, method: str, path: str, body: object, deadline: Deadline) -> Steps[Any]:
         if not self._overlay:
-            yield None
+            yield TO_THREAD
         path = self._absolute(path, deadline)
         content = body if body is None or isinstance(body, Batch) else json.dumps(body).encode()
         if not (idle := self._take_idle(deadline)):
-            yield None
+            yield TO_THREAD
         connection = idle or self._take(deadline)
         try:
             with deadline.interrupting(lambda: cut(connection.socket)):

@@ -11,7 +11,7 @@ from typing import TypeVar
 
 from . import _session
 from ._fork import check_for_fork
-from ._waiting import Cancellation, Deadline, Signal, Steps, run_blocking, task_call
+from ._waiting import TO_THREAD, Cancellation, Deadline, Signal, Steps, run_blocking, task_call
 
 _T = TypeVar("_T")
 _THREADS_MAX = 32  # Of one client. Further requests wait, within their timeout.
@@ -62,7 +62,7 @@ async def run_steps(session: _session.Session, steps: Steps[_T], deadline: Deadl
     loop = asyncio.get_running_loop()
     try:
         descriptor = next(steps)
-        while descriptor is not None:
+        while descriptor is not TO_THREAD:
             loop.add_reader(descriptor, _wake, woken := loop.create_future())
             timer = loop.call_later(deadline.left(), _wake, woken)
             try:

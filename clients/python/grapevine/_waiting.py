@@ -6,7 +6,7 @@ import math
 import threading
 import time
 from collections.abc import Callable, Generator, Iterator
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from ._fork import end_inherited_thread
 
@@ -17,8 +17,9 @@ _WAIT_SECONDS_MAX = 1_000_000  # poll() takes no more than 2^31 milliseconds.
 _T = TypeVar("_T")
 # Threads and tasks run the same code for a request: a generator that yields before each wait. A
 # thread ignores that. For a task, a descriptor means "send me True when this is readable, or at
-# the deadline", and None means "continue me on a thread".
+# the deadline".
 Steps = Generator[int | None, bool | None, _T]
+TO_THREAD: Final = None  # What follows can block, so a task continues on a thread.
 
 
 def run_blocking(steps: Steps[_T]) -> _T:
