@@ -95,7 +95,7 @@ func metric(name string, of ...*grapevine.Client) (sum float64) {
 		text := must(grapevine.Request[string](background, daemon, "GET", "/metrics", nil))
 		lines := pattern.FindAllStringSubmatch(text, -1)
 		if lines == nil {
-			log.Fatalf("error: the daemon has no metric %s: this row needs a newer program", name)
+			log.Fatalf("error: the daemon has no metric %s: set GRAPEVINE_BINARY to a program of this checkout", name)
 		}
 		for _, line := range lines {
 			sum += must(strconv.ParseFloat(line[1], 64))

@@ -78,9 +78,7 @@ def put(host, key, value="x", **more):
 
 
 def keys(host):
-    # 0.1.0 knows no services, and lists the entries of newer hosts as keys.
-    listed = {entry["key"] for entry in host.ask_overlay("GET", "/state").json["entries"]}
-    return {key for key in listed if not key.startswith(".grapevine/s/")}
+    return {entry["key"] for entry in host.ask_overlay("GET", "/state").json["entries"]}
 
 
 def check_absences(other_program):

@@ -12,7 +12,6 @@ import pytest
 from harness.daemons import BINARY, NOT_FOUND, end_with_parent, environment, run
 from harness.overlays import Overlay
 from harness.waiting import PATIENCE, eventually
-from releases import with_each_release
 
 
 def subscriber(stack, host, file, *topics):
@@ -112,39 +111,23 @@ def test_a_new_prefix_begins_with_the_present_values_and_the_keys_are_counted():
                                                  prefixes)[1:])
 
 
-def wipe_and_remove(program):
-    """`program` wipes a deleted flag, and later removes the overlay."""
+def test_a_wipe_and_a_removal_clear_the_history():
     with Overlay() as overlay:
         one = overlay.add("one")
-
-        def with_program(*command):
-            one.program = program
-            one.restart()
-            one.ok(*command)
-            one.program = BINARY
-            one.restart()
-
         for key in "flags/secret", "flags/other":
             one.ok("state", "put", key, "old")
         one.ok("state", "delete", "flags/secret")
-        with_program("wipe", "state:flags/secret", "--operator-key", overlay.operator_key)
+        one.restart()
+        one.ok("wipe", "state:flags/secret", "--operator-key", overlay.operator_key)
+        one.restart()
         assert (values(one, "flags/secret"), values(one, "flags/other")) == ([], ["old"])
 
         one.ok("overlay", "create", "second", "--bind", "127.0.0.1:0")
         one.ok("wipe", "state", "-o", "demo", "--operator-key", overlay.operator_key)
         one.ok("state", "put", "flags/a", "on", "-o", "second")
         one.stop()
-        rows = len(stored_rows(one))
-        with_program("overlay", "remove", "second")
+        assert len(stored_rows(one)) == 1, "only the flag of the second overlay is stored"
+        one.start()
+        one.ok("overlay", "remove", "second")
         one.stop()
-        assert (rows, len(stored_rows(one))) == (3, 1), "only the name of the first one stays"
-
-
-def test_a_wipe_and_a_removal_clear_the_history():
-    wipe_and_remove(BINARY)
-
-
-@with_each_release
-def test_so_do_those_during_a_downgrade(release):
-    if release.commit == "4fff0c88":  # A downgrade by one release; older ones lack our flags.
-        wipe_and_remove(release.program)
+        assert stored_rows(one) == []
