@@ -182,20 +182,6 @@ data: {"type":"event","cursor":"at:l-6,a:3"}
               R"({"from":"oldest","topics":["a.*"],"cursor":"at:l-4,b:7,a:1"})");
 }
 
-TEST(DaemonCommands, without_sessions_a_subscription_that_broke_continues_at_its_cursor) {
-    FakeDaemon daemon;
-    daemon.on("POST /v1/overlays/demo/sessions", 404,
-              R"({"type":"urn:grapevine:problem:no-such-route"})");
-    daemon.on("GET /v1/overlays/demo/events?from=now", 200,
-              "id: 1-2\nevent: event\ndata: {\"payload\":\"one\"}\n\n", "text/event-stream");
-    daemon.on("GET /v1/overlays/demo/events?cursor=1-2", 200,
-              "id: 1-3\nevent: event\ndata: {\"payload\":\"two\"}\n\n", "text/event-stream");
-    const Ended outcome = ask(daemon, {"subscribe", "-n", "2", "--json", "-o", "demo"});
-    EXPECT_EQ(outcome.code, 0) << outcome.err;
-    EXPECT_EQ(outcome.out, "{\"payload\":\"one\"}\n{\"payload\":\"two\"}\n");
-    EXPECT_EQ(outcome.err, "the connection was lost; trying again\n");
-}
-
 TEST(DaemonCommands, an_overlay_that_is_removed_ends_the_subscription) {
     FakeDaemon daemon;
     daemon.on("POST /v1/overlays/demo/sessions", 200,

@@ -12,8 +12,8 @@
 #include "base/json.hpp"
 #include "cli/views/text.hpp"
 
-// Shows the daemon's answers to people. They are read by base/json.hpp, so that an older or newer
-// daemon cannot crash the tool.
+// Shows the daemon's answers to people. They are read by base/json.hpp, so that an unexpected
+// answer cannot crash the tool.
 namespace grapevine::cli {
 
 namespace json = boost::json;

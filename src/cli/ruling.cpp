@@ -25,14 +25,10 @@ Attempt<Ruled> rule(Remote& remote, const daemon::OperatorKey& key,
         {"services", list(order.role.services)},
         {"keys", list(order.role.keys)},
         {"force", order.is_forced},
+        {"dry_run", what == Ruling::only_show},
         {"operator", key.public_key}};
-    // Only when they are needed, because daemons before 0.5.0 refuse these fields.
     if (!order.name.empty()) wanted["name"] = order.name;
-    if (what == Ruling::only_show) wanted["dry_run"] = true;
-    auto drafted = remote.send("POST", "/admission/draft", wanted);
-    if (!drafted && drafted.error().message.contains("dry_run") && wanted.erase("dry_run") > 0)
-        drafted = remote.send("POST", "/admission/draft", wanted);
-    const json::value draft = GV_TRY(std::move(drafted));
+    const json::value draft = GV_TRY(remote.send("POST", "/admission/draft", wanted));
     const std::string overlay = GV_TRY(remote.overlay());
     const auto signer = GV_TRY(attempt(daemon::signer_of(key.secret)));
     json::array sentences;

@@ -111,8 +111,7 @@ struct Evict : RulingCommand {
 private:
     Attempt<void> predict(const Ruled& ruled) {
         GV_TRY_VOID(show(ruled));
-        // Daemons before 0.5.0 have no register.
-        if (*is_json || ruled.withdrawal.is_null()) return {};
+        if (*is_json) return {};
         json::array staying;
         const json::value view = GV_TRY(remote.get("/admission"));
         for (const json::value& each : items_at(view, "invitations")) {
@@ -139,12 +138,8 @@ private:
         }
         const bool is_held = !is_alone && items_at(holders, "pending").empty();
         if (!*is_json) {
-            console.out << evicted_line(ruled, is_alone);
-            // Daemons before 0.5.0 know neither.
-            if (!holders.is_null()) {
-                console.out << holders_line(holders) << withdrawal_line(ruled.withdrawal)
-                            << open_invitations_lines(view);
-            }
+            console.out << evicted_line(ruled, is_alone) << holders_line(holders)
+                        << withdrawal_line(ruled.withdrawal) << open_invitations_lines(view);
             if (is_held) console.out << next_command_line(view);
             console.out.flush();
         }
@@ -167,11 +162,9 @@ private:
         return fmt::format("{} {} evicted\n", all, names.size() > 1 ? "are" : "is");
     }
 
-    /// Null if the daemon cannot tell.
     Attempt<json::value> await_holders(const runtime::SteadyClock& clock, Instant end) {
         for (;; std::this_thread::sleep_for(100ms)) {
             auto holders = remote.get("/admission/holders");
-            if (!holders && holders.error().is_unknown_route()) return json::value();
             if (!holders || items_at(*holders, "pending").empty() || clock.now() >= end)
                 return holders;
         }
@@ -313,7 +306,7 @@ that, it is named, and the exit code is 5.)");
     family.add<AdmissionWithdraw>(
         "withdraw", "End invitations. Their hosts stay, unless they are gone.", R"(Examples:
   grapevine admission withdraw "$ID"
-  grapevine admission withdraw --all               also shuts out hosts that 0.4.0 has forgotten
+  grapevine admission withdraw --all               also those that are not listed
 
 A host is gone if it does not run, and is ephemeral or was retired.)");
 }

@@ -30,9 +30,7 @@ std::string value_or_own(const json::value& setting, std::string_view key) {
 std::string common_settings_text(const json::value& answer) {
     const json::object* const common = value_at(answer, "common").if_object();
     if (common == nullptr || common->empty()) return {};
-    std::string text =
-        "common settings; all members apply them within seconds, but daemons before 0.5.0 do "
-        "not:\n";
+    std::string text = "common settings; all members apply them within seconds:\n";
     for (const auto& [name, value] : *common) {
         const std::string shown = safe_text(text_of(value));
         text += fmt::format("  {} = {}\n", safe_text(std::string(name)),

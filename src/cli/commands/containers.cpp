@@ -84,9 +84,6 @@ Outcome<json::value> ask_daemon(Remote& remote, const Registrar::Request& reques
                       ? remote.send_bytes(request.method, path)
                       : remote.send(request.method, is_registration ? path + "?repeated=1" : path,
                                     request.body);
-    // Daemons before 0.4.0 refuse that key.
-    if (is_registration && !answer && answer.error().code == ExitCode::failed)
-        answer = remote.send(request.method, path, request.body);
     if (answer) return *std::move(answer);
     const Failure& failure = answer.error();
     Refusal::Code code = Refusal::Code::invalid;

@@ -300,10 +300,6 @@ private:
     Attempt<json::value> ask_for_facts() const {
         const Connection connection;
         const json::value info = GV_TRY(Remote(connection, console).get("/v1/info"));
-        if (value_at(info, "dns_domains").is_null()) {
-            return fail(ExitCode::failed, "the running daemon is too old to tell its DNS address",
-                        "restart it, or run this as root and name its folder with --state");
-        }
         return json::value{{"dns", text_at(info, "dns_address")},
                            {"dns_domains", items_at(info, "dns_domains")}};
     }

@@ -25,11 +25,8 @@ public:
         json::object wanted;
         if (!order_.seeds.empty()) wanted["seeds"] = GV_TRY(checked_seeds(order_.seeds));
         const json::value answer = GV_TRY(remote_.send("POST", "/invite", wanted));
-        // Daemons before 0.4.0 have no admission.
-        const auto view = remote_.get("/admission");
-        if (!view && view.error().code != ExitCode::not_found) return std::unexpected(view.error());
-        if (view && text_at(*view, "mode") != "off")
-            return with_ticket(text_at(answer, "token"), *view);
+        const json::value view = GV_TRY(remote_.get("/admission"));
+        if (text_at(view, "mode") != "off") return with_ticket(text_at(answer, "token"), view);
         if (!order_.needs_admission)
             return answer.is_object() ? answer.get_object() : json::object();
         return fail(ExitCode::failed,
@@ -82,11 +79,8 @@ private:
             uses = number_at(held, "uses_left");
         }
         invitation.ticket = to_text(secret);
-        // Daemons before 0.5.0 have no register.
-        const auto entered = remote_.send("POST", "/admission/invitations",
-                                          json::object{{"ticket", to_text(secret.ticket)}});
-        if (!entered && !entered.error().is_unknown_route())
-            return std::unexpected(entered.error());
+        GV_TRY_VOID(remote_.send("POST", "/admission/invitations",
+                                 json::object{{"ticket", to_text(secret.ticket)}}));
         const std::string id = admission::invitation_id(secret.ticket.key);
         const std::string words = fmt::format(
             "for {}, {} will admit {} host{} with the role {}", daemon::format_duration_ms(life_ms),

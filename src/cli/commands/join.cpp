@@ -28,7 +28,7 @@ Attempt<json::array> checked_seeds(Texts pasted) {
 namespace {
 
 Attempt<void> check_admission(Remote& remote, const std::string& overlay) {
-    // Daemons before 0.4.0 have no such route.
+    // An overlay with gossiperl's protocol refuses the question, and admits every host.
     const auto view = remote.get("/v1/overlays/" + percent_encoded(overlay) + "/admission");
     if (!view || text_at(*view, "refusal").empty()) return {};
     return fail(ExitCode::failed,
@@ -191,7 +191,8 @@ private:
                 const std::string cure = text_at(report, "cure");
                 if (!cure.empty() && std::ranges::count(cures, cure) == 0) cures.push_back(cure);
             }
-            if (texts.empty()) return {};  // A daemon of version 0.1.0 does not report on seeds.
+            // An overlay that waits for its address has tried no seed yet.
+            if (texts.empty()) texts.emplace_back("the daemon has not tried a seed yet");
             if (clock.now() >= end) {
                 if (has_answer || is_evicted(remote, name))
                     GV_TRY_VOID(check_admission(remote, name));

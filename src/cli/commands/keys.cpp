@@ -168,10 +168,7 @@ private:
         Texts ids;
         const json::value keys = GV_TRY(remote.get("/keys"));
         if (number_at(keys, "epoch") > 0 && text_at(keys, "stage") != "remove") return ids;
-        auto asked = remote.get("/admission");
-        // Daemons before 0.4.0 have no admission.
-        if (!asked && asked.error().code == ExitCode::not_found) return ids;
-        const json::value view = GV_TRY(std::move(asked));
+        const json::value view = GV_TRY(remote.get("/admission"));
         for (const json::value& each : items_at(view, "invitations")) {
             if (truth_at(each, "is_open")) ids.push_back(text_at(each, "id"));
         }

@@ -79,11 +79,8 @@ struct OperatorAdopt : OverlayCommand {
                 GV_TRY(decide(remote, "POST", "/decisions/adopt",
                               json::object{{"kind", kind}, {"name", name}}, *file, *known, name));
         }
-        const auto rulings = rule(remote, key, {control::AdmissionOrder::Action::adopt}, console);
-        // Daemons before 0.4.0 have no admission.
-        if (!rulings && rulings.error().code != ExitCode::not_found)
-            return std::unexpected(rulings.error());
-        const Ruled adopted = rulings.value_or(Ruled());
+        const Ruled adopted =
+            GV_TRY(rule(remote, key, {control::AdmissionOrder::Action::adopt}, console));
         for (const json::value& each : adopted.sentences)
             console.err << fmt::format("adopted: {}\n", safe_text(text_of(each)));
         for (const json::value& decision : items_at(answer, "decisions")) {

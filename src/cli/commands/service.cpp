@@ -142,9 +142,7 @@ Attempt<void> check_awake(Connection connection, const Console& console) {
 
 Attempt<json::value> register_program(Remote& remote, const std::string& id, json::object body) {
     body["id"] = id;
-    auto added = remote.send("POST", "/services", body);
-    if (added || !added.error().is_unknown_route()) return added;
-    return remote.send("PUT", service_path(id), body);
+    return remote.send("POST", "/services", body);
 }
 
 std::string service_path(const std::string& id) {

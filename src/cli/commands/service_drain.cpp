@@ -175,20 +175,11 @@ struct ServiceDrain : ServiceMaintenance {
             // A user may ask their own programs to end.
             if (wait.is_given()) GV_TRY_VOID(prefer_socket(asked));
             warn_of_shortages(named);
-            json::object sent = body;
-            const auto probed = wait.is_given() ? Attempt<json::value>() : probe(asked);
-            // Without a time, such a daemon would ask programs to end at once.
-            if (!probed && probed.error().is_unknown_route()) {
-                console.err << "this daemon is older than 0.3.0: it cannot wait for readers, and "
-                               "asks connected programs to end after 10 s\n";
-                sent["drain_ms"] = 10'000;
-            }
             // A daemon that has just answered and is gone now may have begun the drain.
+            const bool was_there = !wait.is_given() && is_reachable(asked);
             const Instant now = runtime::SteadyClock().now();
-            const bool was_there =
-                !wait.is_given() && (probed || probed.error().code != ExitCode::unreachable);
             const Instant end = now + std::chrono::milliseconds(was_there ? wait_ms : 0);
-            GV_TRY(over_a_restart(end, {}, [&] { return asked.send("PUT", path(), sent); }));
+            GV_TRY(over_a_restart(end, {}, [&] { return asked.send("PUT", path(), body); }));
             return note_services(asked, named, end);
         }));
         if (wait.is_given()) return print(json::value());
@@ -229,9 +220,9 @@ private:
         }
     }
 
-    /// Whether the daemon is there, and can wait for readers.
-    static Attempt<json::value> probe(Remote& asked) {
-        return asked.send("POST", "/services/none/confirm", json::object{{"wait_ms", 1}});
+    static bool is_reachable(Remote& asked) {
+        const auto answer = asked.get("/v1/health");
+        return answer || answer.error().code != ExitCode::unreachable;
     }
 
     Attempt<void> note_services(Remote& asked, const Connection& named, Instant end) {
@@ -257,8 +248,6 @@ private:
                           *is_json ? Progress::hidden : Progress::shown);
         Attempt<void> first;
         for (const AwaitedList& one : drained_) {
-            // An older daemon cannot ask; it has taken the instance out, as it always did.
-            if (!one.answer && one.answer.error().is_unknown_route()) continue;
             if (one.answer && id->empty() && !*is_json)
                 console.out << fmt::format("{} in {}:\n", safe_text(one.name),
                                            one.connection.overlay);

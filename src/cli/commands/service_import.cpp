@@ -248,14 +248,10 @@ private:
                                 "EnableTagOverride", "TaggedAddresses", "Locality"});
         registration["Name"] = text_at(service, "Service");
         registration["Checks"] = copied.registrations;
-        const auto sent = remote.send("POST", "/service-imports",
-                                      json::object{{"registration", json::serialize(registration)},
-                                                   {"tcp", copied.needs_tcp},
-                                                   {"dry_run", *is_dry_run}});
-        if (sent) return body;
-        if (!sent.error().is_unknown_route()) return std::unexpected(sent.error());
-        // An older daemon takes only what a native registration has.
-        if (!*is_dry_run) GV_TRY_VOID(remote.send("PUT", service_path(id), body));
+        GV_TRY_VOID(remote.send("POST", "/service-imports",
+                                json::object{{"registration", json::serialize(registration)},
+                                             {"tcp", copied.needs_tcp},
+                                             {"dry_run", *is_dry_run}}));
         return body;
     }
 };

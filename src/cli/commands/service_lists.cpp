@@ -14,14 +14,12 @@ namespace grapevine::cli {
 
 namespace {
 
-/// Null if the daemon has no status: the list is right without it.
+/// Null if the daemon refuses: the list is right without it.
 json::value status_or_null(Remote& remote, const std::string& path, const Console& console) {
     auto status = remote.get(path);
     if (status) return *std::move(status);
-    if (!status.error().is_unknown_route()) {
-        console.err << fmt::format("warning: crashes and reasons are missing below: {}\n",
-                                   safe_text(status.error().message));
-    }
+    console.err << fmt::format("warning: crashes and reasons are missing below: {}\n",
+                               safe_text(status.error().message));
     return nullptr;
 }
 
@@ -48,12 +46,11 @@ bool has_failing_checks(const json::value& row) {
 
 void ask_for_outputs(Remote remote, json::value& row) {
     std::string path = "/local-services/" + percent_encoded(text_at(row, "id"));
-    if (!truth_at(row, "is_own")) add_query(path, "host", text_at(row, "host"));
-    std::string exact_path = path;
-    if (!truth_at(row, "is_own")) add_query(exact_path, "host_id", text_at(row, "host_id"));
-    auto local = remote.get(exact_path);
-    // A daemon before 0.5.0 refuses the id, and asks all hosts with that name.
-    if (!local && local.error().code == ExitCode::failed) local = remote.get(path);
+    if (!truth_at(row, "is_own")) {
+        add_query(path, "host", text_at(row, "host"));
+        add_query(path, "host_id", text_at(row, "host_id"));
+    }
+    const auto local = remote.get(path);
     if (local) {
         add_check_outputs(row, *local);
     } else {

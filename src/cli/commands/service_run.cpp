@@ -92,17 +92,15 @@ public:
         }
         return {};
     }
-    /// Tells the daemon why our connection is about to end. False if the daemon is an older one,
-    /// which forgets a crash after minutes, and so should not list it at all.
-    bool explain_end(Remote& remote, const std::string& reason) const {
+    /// Tells the daemon why our connection is about to end.
+    void explain_end(Remote& remote, const std::string& reason) const {
         // A program that fails at once can be quicker than the first connection. Do not wait for
         // a daemon that restarts: it would list the service meanwhile.
         constexpr int kLooks = 50;
         for (int look = 0; look < kLooks && !has_held_; ++look)
             std::this_thread::sleep_for(kRegisterPause / kLooks);
         // Without this, the daemon still sees the crash, but not its reason.
-        const auto sent = remote.send("PUT", path("/ended"), json::object{{"reason", reason}});
-        return sent || !sent.error().is_unknown_route();
+        (void)remote.send("PUT", path("/ended"), json::object{{"reason", reason}});
     }
     /// `connection` with the overlay of the registration: the daemon may have another one by now.
     [[nodiscard]] Connection in_its_overlay(Connection connection) const {
@@ -211,7 +209,7 @@ private:
     mutable std::mutex mutex_;
     std::string id_;                        ///< As the daemon has chosen it. Guarded by `mutex_`.
     std::string overlay_;                   ///< Likewise.
-    std::atomic<std::int64_t> holder_ = 0;  ///< 0: there is no connection, or an older daemon.
+    std::atomic<std::int64_t> holder_ = 0;  ///< 0: there is no connection.
     std::atomic<bool> has_held_ = false;
     std::atomic<bool> is_watched_ = false;
     std::atomic<bool> is_stopping_ = false;
@@ -288,12 +286,16 @@ struct ServiceRun : OverlayCommand {
         }
         auto spawned = attempt(runtime::ChildProcess::spawn(std::move(process)));
         registration.start();
-        if (!spawned && !report(registration, spawned.error().message)) deregister(registration);
+        if (!spawned) report(registration, spawned.error().message);
         auto child = GV_TRY(std::move(spawned));
         const runtime::ExitStatus status =
             watch(child, signals, registration, std::chrono::milliseconds(drain_ms));
         const auto crash = is_asked_to_end_ ? std::nullopt : crash_of(status);
-        if (!crash || !report(registration, *crash)) deregister(registration);
+        if (crash) {
+            report(registration, *crash);
+        } else {
+            deregister(registration);
+        }
         registration.end();
         exit_code = status.code.value_or(kSignalBase + status.signal_number.value_or(0));
         return {};
@@ -312,12 +314,12 @@ private:
         return named;
     }
 
-    bool report(const Registration& registration, const std::string& crash) {
+    void report(const Registration& registration, const std::string& crash) {
         const Connection named = for_last_words(registration);
         Remote asked(named, console);
         // If this fails, so does the request below.
         (void)prefer_socket(asked);
-        return registration.explain_end(asked, crash);
+        registration.explain_end(asked, crash);
     }
 
     /// Out of all lists; and the connection ends. A daemon that is being restarted lists the
@@ -356,7 +358,7 @@ private:
                 await_readers(named, console, *name, {.is_drain = true}, kDrainMaxMs, stop),
                 console);
         }
-        if (!done && !done.error().is_unknown_route() && !stop.stop_requested())
+        if (!done && !stop.stop_requested())
             console.err << fmt::format("stopping anyway: {}\n", safe_text(done.error().message));
         has_let_go_ = true;
     }

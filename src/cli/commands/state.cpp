@@ -290,11 +290,8 @@ private:
     Attempt<void> follow_keys() {
         const auto put = [this](const std::string& session) -> Attempt<void> {
             const std::string path = fmt::format("/sessions/{}/keys/all", percent_encoded(session));
-            const auto sent = remote.send("PUT", path, json::object{{"prefix", *prefix}});
-            if (sent) return {};
-            if (!sent.error().is_unknown_route()) return std::unexpected(sent.error());
-            return fail(ExitCode::failed, "the daemon is too old to follow keys",
-                        "upgrade and restart it, or leave out --present");
+            GV_TRY_VOID(remote.send("PUT", path, json::object{{"prefix", *prefix}}));
+            return {};
         };
         Attempt<void> result;
         const auto take = [&](const ServerEvent& event) {
@@ -397,11 +394,9 @@ private:
     enum class Pass : std::uint8_t { check, write };
 
     Attempt<void> send(const Dump::Part& part, Pass pass) {
-        // Only if needed: daemons before 0.4.0 refuse the field.
-        const std::string flags =
-            part.flags.empty() ? "" : fmt::format(R"(,"consul_flags":{{{}}})", part.flags);
-        const std::string body = fmt::format(R"({{"dry_run":{},"entries":[{}]{}}})",
-                                             pass == Pass::check, part.entries, flags);
+        const std::string body =
+            fmt::format(R"({{"dry_run":{},"entries":[{}],"consul_flags":{{{}}}}})",
+                        pass == Pass::check, part.entries, part.flags);
         const auto sent = remote.send_bytes("POST", "/state", body, "application/json");
         if (sent) return {};
         const std::string progress =

@@ -63,10 +63,7 @@ struct Subscribe : OverlayCommand {
 
     Attempt<void> run() override {
         const Duration time_max = timeout.ms() > 0 ? *timeout : Duration::max();
-        auto is_enough = follow_session(time_max);
-        if (!is_enough && is_enough.error().is_unknown_route()) is_enough = follow_stream(time_max);
-        if (!is_enough) return std::unexpected(is_enough.error());
-        if (*is_enough) return {};
+        if (GV_TRY(follow_session(time_max))) return {};
         return fail(ExitCode::timed_out, fmt::format("{} of {} events arrived in {} s", received_,
                                                      *count, seconds_of(*timeout)));
     }
@@ -107,21 +104,6 @@ private:
                               .take = take,
                               .time_max = time_max,
                               .put_parts = put});
-    }
-
-    /// A daemon of version 0.1.0 has no sessions.
-    Attempt<bool> follow_stream(Duration time_max) {
-        const auto path = [this](const std::string& last) {
-            std::string events = "/events";
-            for (const std::string& pattern : *patterns) add_query(events, "topic", pattern);
-            const std::string& begin = last.empty() ? *cursor : last;
-            add_query(events, begin.empty() ? "from" : "cursor", begin.empty() ? *from : begin);
-            return events;
-        };
-        const auto take = [this](const ServerEvent& event) {
-            return show(event.kind, json_or_null(event.data));
-        };
-        return remote.follow({.path = path, .take = take, .time_max = time_max});
     }
 
     /// That protocol has no patterns, and the daemon announces only the types of its old clients.

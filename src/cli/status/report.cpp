@@ -75,10 +75,8 @@ Attempt<json::value> status_of_overlay(Remote& remote, const json::value& overla
         const Failure failure =
             status ? Failure{.message = "the answer is no status", .cure = "check --url"}
                    : status.error();
-        problems.push_back(unexamined(
-            "the services and the other hosts",
-            failure.is_unknown_route() ? "the daemon does not report problems" : failure.message,
-            failure.cure));
+        problems.push_back(
+            unexamined("the services and the other hosts", failure.message, failure.cure));
     }
     const std::int64_t now_ms = runtime::wall_now().unix_ms;
     const auto members = remote.get(path + "/members?status=dead");

@@ -12,7 +12,6 @@ namespace grapevine::cli::status_test {
 namespace {
 
 constexpr int kProblems = 6;
-constexpr const char* kNoRoute = R"({"type":"urn:grapevine:problem:no-such-route","detail":"no"})";
 
 /// A ready daemon in the overlay "demo", in which all is well.
 struct Daemon : FakeDaemon {
@@ -146,20 +145,20 @@ TEST(Status, what_could_not_be_examined_is_not_well) {
     expect_problem(daemon, "this daemon is in no overlay");
 }
 
-TEST(Status, an_older_daemon_still_serves_top_and_the_lists) {
+TEST(Status, top_and_the_lists_work_while_the_status_is_refused) {
     Daemon daemon;
-    daemon.demo("status", kNoRoute, 404);
+    daemon.demo("status", R"({"detail":"too busy"})", 503);
     daemon.demo("members?status=dead", R"({"members":[{"name":"b"}]})");
     daemon.demo("members", R"({"members":[]})");
     daemon.demo("events?members=1&events=0&from=now", "{}");
-    expect_problem(daemon, "upgrade");
+    expect_problem(daemon, "too busy");
     const Ended top = ask(daemon, {"top", "-n", "1"});
     EXPECT_EQ(top.code, 0) << top.err;
     EXPECT_TRUE(top.out.contains("error: b is dead")) << top.out;
     daemon.demo("services", R"({"services":[{"name":"web","available":1,"instances":2}]})");
     const Ended list = ask(daemon, {"service", "list"});
     EXPECT_TRUE(list.out.contains("web           1          2\n")) << list.out;
-    EXPECT_EQ(list.err, "");
+    EXPECT_EQ(list.err, "warning: crashes and reasons are missing below: too busy\n");
 }
 
 TEST(History, entries_are_oldest_first_and_gaps_and_folds_are_marked) {
