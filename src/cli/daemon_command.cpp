@@ -16,10 +16,6 @@ CLI::Option* add_shared(CLI::App& app, const std::string& names, const std::stri
 
 }  // namespace
 
-DurationRules request_timeout_rules() {
-    return {.min = "100ms", .max = "1h", .bare_unit = "s"};
-}
-
 DaemonCommand::DaemonCommand(const Place& place, Connection defaults)
     : JsonCommand(place), connection(std::move(defaults)) {
     add_shared(app, "--url", "URL", connection.url,
@@ -33,13 +29,15 @@ DaemonCommand::DaemonCommand(const Place& place, Connection defaults)
                "PEM file of trusted certificate authorities for https; else $GRAPEVINE_CA.");
     app.add_flag("--insecure", connection.is_insecure, "Accept any certificate; for tests only.")
         ->group(kGroup);
-    DurationRules timeout = request_timeout_rules();
-    timeout.preset = fmt::format("{}s", connection.timeout_seconds);
+    const DurationRules timeout{.preset = fmt::format("{}s", connection.timeout_seconds),
+                                .min = "100ms",
+                                .max = "1h",
+                                .takes_plain_seconds = true};
     add_duration_flag(*this, "--timeout", "How long to wait for an answer.", timeout,
                       [this](Duration given) { connection.timeout_seconds = seconds_of(given); })
         .group(kGroup);
     add_duration_flag(*this, "--retry", "How long to wait for a daemon that is still starting.",
-                      {.preset = "0s", .min = "0s", .max = "1h", .bare_unit = "s"},
+                      {.preset = "0s", .min = "0s", .max = "1h", .takes_plain_seconds = true},
                       [this](Duration given) { connection.retry_seconds = seconds_of(given); })
         .group(kGroup);
 }

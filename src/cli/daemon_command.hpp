@@ -5,9 +5,6 @@
 
 namespace grapevine::cli {
 
-/// What `--timeout` accepts for one request.
-DurationRules request_timeout_rules();
-
 /// A command that asks the daemon. It has the flags that say how to reach it.
 struct DaemonCommand : JsonCommand {
     /// `defaults`: of those flags.

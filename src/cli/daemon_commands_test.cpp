@@ -138,7 +138,7 @@ TEST(DaemonCommands, joining_tells_a_token_from_seeds) {
     EXPECT_EQ(ask(daemon, {"join", "gv1.AAAA"}).out, "in overlay demo as m, bound to 0.0.0.0:1\n");
     EXPECT_EQ(daemon.asked().back().body, R"({"token":"gv1.AAAA"})");
     daemon.on("POST /v1/overlays/demo/join", 204, "");
-    EXPECT_EQ(ask(daemon, {"join", "gv1-host:1", "b:2", "-o", "demo", "--wait", "0"}).code, 0);
+    EXPECT_EQ(ask(daemon, {"join", "gv1-host:1", "b:2", "-o", "demo", "--timeout", "0"}).code, 0);
     EXPECT_EQ(daemon.asked().back().body, R"({"seeds":["gv1-host:1","b:2"]})");
 }
 

@@ -14,15 +14,13 @@ class Option;
 namespace grapevine::cli {
 
 struct Command;
-struct DaemonCommand;
 
 /// What a flag for a duration accepts. Durations are written as users write them.
 struct DurationRules {
     std::string preset{};  ///< The value if the user gives none.
     std::string min = "1ms";
-    std::string max{};        ///< Empty: ten years.
-    std::string bare_unit{};  ///< Only for flags that were released with plain numbers: their unit.
-    std::string excludes{};   ///< Another option, declared before.
+    std::string max{};                 ///< Empty: ten years.
+    bool takes_plain_seconds = false;  ///< A number needs no unit. True for each `--timeout`.
 };
 
 /// Adds a flag that checks a duration and passes it to `take`. It replaces a flag of that name.
@@ -45,21 +43,9 @@ public:
     [[nodiscard]] std::string text() const;
     [[nodiscard]] bool is_given() const { return given_.has_value(); }
 
-protected:
-    explicit DurationOption(const DurationRules& rules);
-
+private:
     Duration preset_;
     std::optional<Duration> given_;
-};
-
-/// `--timeout` of a command that waits for more than one answer.
-///
-/// Releases before 0.4.0 called it `old_name`, which works on and is not in the help. In them,
-/// `--timeout` took only a plain number and limited each request. That form keeps its meaning.
-class Deadline : public DurationOption {
-public:
-    Deadline(DaemonCommand* command, const std::string& old_name, const std::string& help,
-             const DurationRules& rules);
 };
 
 }  // namespace grapevine::cli

@@ -144,7 +144,6 @@ std::string explanation_of(const CLI::Option& option) {
     if (option.get_required() && !option.get_positional()) text += " Required.";
     std::set<std::string> excluded;
     for (const CLI::Option* other : option.get_excludes()) {
-        if (other->get_group().empty()) continue;
         excluded.insert(other->get_positional() ? label_of(*other) : other->get_name());
     }
     if (!excluded.empty()) text += fmt::format(" Not with {}.", fmt::join(excluded, ", "));

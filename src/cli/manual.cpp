@@ -51,7 +51,6 @@ std::string synopsis_in_roff(const CLI::App& app) {
 std::string options_in_roff(const CLI::App& app) {
     std::string text;
     for (const CLI::Option* option : app.get_options()) {
-        if (option->get_group().empty()) continue;  // Hidden in the help too.
         text += fmt::format(".TP\n\\fB{}\\fR\n{}\n", roff(label_of(*option)),
                             roff(explanation_of(*option)));
     }

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/nearest.hpp"
+#include "base/text.hpp"
+#include "base/text/duration.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/demo/living_demo.hpp"
 #include "cli/help.hpp"
@@ -56,12 +58,12 @@ std::vector<CLI::App*> commands_of(CLI::App& app) {
     return app.get_subcommands([](CLI::App*) { return true; });
 }
 
-/// Without the help flag and older names.
+/// Without the help flag.
 Texts flags_of(const CLI::App& app) {
     Texts flags;
     for (const CLI::Option* option : app.get_options()) {
         for (const std::string& name : option->get_lnames()) {
-            if (name != "help" && !option->get_group().empty()) flags.push_back("--" + name);
+            if (name != "help") flags.push_back("--" + name);
         }
     }
     return flags;
@@ -97,13 +99,16 @@ Attempt<void> check_not_of_consul(const CLI::App& app, const std::string& word) 
     return fail(ExitCode::usage, message, fmt::format("did you mean -{}?", flag));
 }
 
-Attempt<CLI::Option*> find_flag(CLI::App& app, const std::string& flag) {
-    if (CLI::Option* option = app.get_option_no_throw(flag)) return option;
+/// `value`: what follows the flag.
+std::string cure_of_unknown_flag(const CLI::App& app, const std::string& flag,
+                                 const std::string& value) {
     const Texts flags = flags_of(app);
     const auto nearest =
         nearest_name(flag, std::vector<std::string_view>(flags.begin(), flags.end()));
-    return fail(ExitCode::usage, fmt::format("'{}' has no flag {}", path_of(app), flag),
-                nearest ? fmt::format("did you mean {}?", *nearest) : see_help(app));
+    if (nearest) return fmt::format("did you mean {}?", *nearest);
+    const bool is_time = parse_duration(value) || parse_number<double>(value);
+    if (!is_time || app.get_option_no_throw("--timeout") == nullptr) return see_help(app);
+    return "for a deadline, write --timeout; for other flags, " + see_help(app);
 }
 
 /// Finds unknown commands and long flags before the library parses: its own message would be about
@@ -116,7 +121,15 @@ Attempt<void> check_names(CLI::App& root, const Texts& arguments) {
         if (word.starts_with('-')) GV_TRY_VOID(check_not_of_consul(*app, word));
         if (word.starts_with("--")) {
             const std::size_t equals = word.find('=');
-            const CLI::Option* option = GV_TRY(find_flag(*app, word.substr(0, equals)));
+            const std::string flag = word.substr(0, equals);
+            const CLI::Option* option = app->get_option_no_throw(flag);
+            if (option == nullptr) {
+                const std::string next = index + 1 < arguments.size() ? arguments[index + 1] : "";
+                const bool is_joined = equals != std::string::npos;
+                return fail(
+                    ExitCode::usage, fmt::format("'{}' has no flag {}", path_of(*app), flag),
+                    cure_of_unknown_flag(*app, flag, is_joined ? word.substr(equals + 1) : next));
+            }
             const bool is_next_a_flag =
                 index + 1 < arguments.size() && arguments[index + 1].starts_with("-");
             const bool takes_value = option->get_items_expected_min() > 0 ||
@@ -161,16 +174,6 @@ std::string cure_of_missing(const CLI::App& app) {
                            option->get_name(), option->results().back());
     }
     return see_help(app);
-}
-
-/// The parser begins a message with the name of the flag, but gives a hidden flag no name.
-std::string with_flag_name(const CLI::App& app, const std::string& message) {
-    if (!message.starts_with(": ")) return message;
-    for (const CLI::Option* option : app.get_options()) {
-        if (option->get_group().empty() && option->count() > 0 && !option->get_lnames().empty())
-            return fmt::format("--{}{}", option->get_lnames().front(), message);
-    }
-    return message.substr(2);
 }
 
 /// In `token --url URL list` the flag belongs to `token`, and `list` would ask another daemon.
@@ -237,8 +240,7 @@ public:
             if (limit_flags_to_one_value(selected(root_))) return parse(arguments);
             return fail(ExitCode::usage, error.what(), cure_of_missing(selected(root_)));
         } catch (const CLI::ParseError& error) {
-            return fail(ExitCode::usage, with_flag_name(selected(root_), error.what()),
-                        see_help(selected(root_)));
+            return fail(ExitCode::usage, error.what(), see_help(selected(root_)));
         }
         const auto command = all_.find(&selected(root_));
         if (command == all_.end()) return show(help_of(root_));

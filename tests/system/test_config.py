@@ -46,7 +46,7 @@ class Config(unittest.TestCase):
 
     def propose(self, *settings, interval_ms=2000):
         return self.daemons[0].run("config", "propose", "--canary", "25%", "--health-interval",
-                                   interval_ms, "--operator-key", self.key_file, *settings)
+                                   f"{interval_ms}ms", "--operator-key", self.key_file, *settings)
 
     def all_run(self, epoch):
         return all(self.config(daemon)["running"] == epoch for daemon in self.daemons)

@@ -1,6 +1,5 @@
 """What holds for the command line of every command."""
 
-import json
 import re
 import unittest
 
@@ -42,16 +41,32 @@ class EveryCommand(unittest.TestCase):
             if "--timeout" in flags:
                 self.assertFalse(is_accepted(path, "--timeout=soon"), path)
 
-    def test_released_flags_take_their_plain_numbers(self) -> None:
-        released = json.loads((CHECKOUT / "tests/compatibility/3e04c9e/commands.json").read_text())
-        for path, command in released.items():
-            ranges = {name: flag["range"] for name, flag in command["flags"].items()
-                      if flag.get("value") in ("S", "SECONDS", "MS") and "range" in flag}
-            for end in (0, 1) if ranges else ():
-                words = [f"{name}={limits[end]}" for name, limits in ranges.items()]
-                self.assertTrue(is_accepted(path, *words), (path, words))
-            for name in ranges.keys() - {"--timeout", "--retry"}:
-                self.assertFalse(is_accepted(path, f"{name}={ranges[name][1] + 1}"), (path, name))
+    def test_a_plain_number_is_seconds_in_the_flags_of_the_manual_and_else_refused(self) -> None:
+        in_seconds = {"reachability --age": 3600, "top --interval": 60, "demo --seconds": 86_400,
+                      "lab detectors --calm": 86_400, "info --retry": 3600, "info --timeout": 3600,
+                      "query --timeout": 120, "trace --timeout": 30}
+        for line, most in in_seconds.items():
+            self.assertTrue(is_accepted(line, str(most)), line)
+            self.assertFalse(is_accepted(line, str(most + 1)), line)
+        for path, text in helps().items():
+            flags = set(re.findall(r"^  (--[\w-]+) DURATION", text, re.M))
+            shared = flags & {"--timeout", "--retry"}
+            if shared:
+                self.assertTrue(is_accepted(path, *(f"{flag}=2" for flag in shared)), path)
+        for line in ("config propose --health-interval", "summary define --expires-in",
+                     "lab detectors --stall", "service drain --wait"):
+            code, _, err = run(*line.split(), "2000", "--help")
+            self.assertEqual(code, USAGE, line)
+            self.assertIn(f"{line.split()[-1]}: '2000' has no unit; write it as 500ms", err)
+
+    def test_an_unknown_flag_with_a_time_leads_to_timeout(self) -> None:
+        for line in ("service wait web --for 5s", "service drain --for=5s", "join a --wait 30",
+                     "service stop web --for 1m", "trace a --wait 0.5", "subscribe --give-up 30",
+                     "keys rotate --wait --give-up 1m"):
+            code, _, err = run(*line.split(), GRAPEVINE_URL=NOWHERE)
+            self.assertEqual(code, USAGE, line)
+            self.assertRegex(err, r"has no flag --.*\n  cure: for a deadline, write --timeout")
+        self.assertNotIn("--timeout", run("join", "a", "--colour", "red")[2])
 
     def test_settings_may_stand_before_the_name(self) -> None:
         for verb in ("create", "change"):
@@ -66,16 +81,12 @@ class WithDaemon(unittest.TestCase):
     def setUp(self) -> None:
         self.daemon = self.enterContext(Daemon("--overlay", "demo", "--bind", "127.0.0.1:0"))
 
-    def test_the_new_and_the_old_name_of_a_deadline_end_the_wait(self) -> None:
-        for line in ("service wait web --timeout 50ms", "service wait web --for 50ms --timeout 90",
-                     "subscribe --timeout 0.2s", "subscribe --give-up 0.2"):
-            self.assertEqual(self.daemon.run(*line.split(), timeout=PATIENCE)[0], TIMED_OUT, line)
-        self.assertEqual(self.daemon.run("subscribe", "--give-up=1", "--timeout=1s")[0], USAGE)
-
-    def test_a_plain_timeout_says_that_it_is_no_deadline(self) -> None:
-        code, _, err = self.daemon.run("service", "drain", "--timeout", "30")
-        self.assertEqual(code, OK, err)
-        self.assertIn("write 30s", err)
+    def test_a_timeout_ends_the_wait_with_and_without_a_unit(self) -> None:
+        for line in ("service wait web --timeout 50ms", "service wait web --timeout 0.05",
+                     "subscribe --timeout 0.2s", "subscribe --timeout 0.2"):
+            code, _, err = self.daemon.run(*line.split(), timeout=PATIENCE)
+            self.assertEqual(code, TIMED_OUT, line)
+            self.assertRegex(err, r"^error: 0 of \d (instances|events arrived in 0.2 s)")
 
     def test_a_token_has_its_rights_until_it_is_revoked(self) -> None:
         code, token, err = self.daemon.run("token", "create", "--scope", "read", "monitor",

@@ -82,14 +82,14 @@ class Joining(NetworkTest):
 
     def test_a_join_without_an_answer_fails_and_is_continued(self):
         for seconds in (1, 4, 16):  # The refusal must arrive before the wait ends.
-            code, _, err = self.seed.run("join", "10.77.0.2:9471", "--wait", seconds)
+            code, _, err = self.seed.run("join", "10.77.0.2:9471", "--timeout", seconds)
             if "nothing listens" in err:
                 break
         self.assertEqual(code, FAILED)
         self.assertIn("nothing listens", err)
         self.all_see(self.seed, self.member(self.other_host, "new"))
-        self.assertEqual(self.seed.run("join", "10.77.0.2:9", "--wait", "0.2")[0], FAILED)
-        self.assertEqual(self.seed.run("join", " 10.77.0.2:9471\r", "--wait", "30")[0], OK)
+        self.assertEqual(self.seed.run("join", "10.77.0.2:9", "--timeout", "0.2")[0], FAILED)
+        self.assertEqual(self.seed.run("join", " 10.77.0.2:9471\r", "--timeout", "30")[0], OK)
 
     @pytest.mark.smoke
     def test_an_invitation_works_however_it_was_pasted(self):
@@ -97,7 +97,7 @@ class Joining(NetworkTest):
         for pasted in ([f" {self.token}\r\n"], [f"\u201c{self.token}\u201d"], ["-"],
                        [f'{{"token":"{self.token}","expires":null}}'],
                        ["token:", self.token[:40], self.token[40:]]):
-            code, _, err = new.run("join", *pasted, "--wait", "30", stdin=self.token)
+            code, _, err = new.run("join", *pasted, "--timeout", "30", stdin=self.token)
             self.assertEqual(code, OK, err)
             self.assertIn("seed", self.members(new))
 

@@ -106,12 +106,12 @@ class Keys(unittest.TestCase):
         self.make(detection=SLOW_DEATHS)
         self.daemons[3].stop(9)
         eventually(lambda: self.overlay(self.daemons[0])["members_dead"] == 1)
-        code, out, err = self.daemons[0].run("keys", "rotate", "--wait", "--give-up", "3")
+        code, out, err = self.daemons[0].run("keys", "rotate", "--wait", "--timeout", "3")
         self.assertEqual(code, 5, out)
         self.assertIn("m3 (dead for", err)
         self.assertIn("grapevine retire", err)
         eventually(lambda: self.keys(self.daemons[1])["stage"] == "install")
-        self.ok(self.daemons[0].run("keys", "rotate", "--without", "m3", "--wait", "--give-up",
+        self.ok(self.daemons[0].run("keys", "rotate", "--without", "m3", "--wait", "--timeout",
                                     "60"))
         self.assertEqual(self.keys(self.daemons[1])["held"], [2])
         eventually(lambda: not self.keys(self.daemons[0])["is_driving"])
@@ -135,7 +135,7 @@ class Keys(unittest.TestCase):
             self.ok(driver.run("keys", "rotate", "--wait"))
             away.start()
             self.assertEqual(self.overlay(away)["members_alive"], 1)
-            self.ok(away.run("join", self.ok(driver.run("invite")).strip(), "--wait", 50))
+            self.ok(away.run("join", self.ok(driver.run("invite")).strip(), "--timeout", 50))
             for _ in ("invited", "restarted"):
                 eventually(lambda a=away: self.overlay(a)["members_alive"] == 4)
                 eventually(lambda a=away, k=key: self.keys(a)["held"] == [k]

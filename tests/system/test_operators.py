@@ -146,6 +146,6 @@ class Operators(unittest.TestCase):
         self.wait_for(self.two, "key_missing")
         self.add("thief", keys=[self.old_key], seeds=self.addresses(self.two))
         self.wait_for(self.two, "join_refused")
-        self.ok(self.two.run("join", self.ok(self.one.run("invite")), "--wait", 50))
+        self.ok(self.two.run("join", self.ok(self.one.run("invite")), "--timeout", 50))
         self.meet(self.one, self.two)
         self.wait_for(self.two, "key_missing", is_present=False)

@@ -67,13 +67,13 @@ class Overlay(Pair):
         first = self.subscribe(self.alpha, "--count", "1")
         event = json.loads(first.stdout.readline())
         self.assertEqual(event["payload"], "one")
-        out = self.alpha.ok("subscribe", "--json", "--count", "2", "--give-up", "20",
+        out = self.alpha.ok("subscribe", "--json", "--count", "2", "--timeout", "20",
                             "--cursor", event["cursor"])
         self.assertEqual([json.loads(line)["payload"] for line in out.splitlines()],
                          ["two", "three"])
 
     def test_giving_up_has_a_code_of_its_own(self):
-        code, _, err = self.alpha.run("subscribe", "--count", "1", "--give-up", "0.3", "nothing")
+        code, _, err = self.alpha.run("subscribe", "--count", "1", "--timeout", "0.3", "nothing")
         self.assertEqual(code, TIMED_OUT, err)
 
     @pytest.mark.smoke

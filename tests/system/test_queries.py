@@ -172,7 +172,7 @@ class Queries(Members):
         self.query("version", "--filter", "dc!=we", "--filter", "name=web-*", expect=NOT_FOUND)
         self.query("nobody.serves.this", expect=NOT_FOUND)
         self.assertEqual(self.daemons["web-1"].run("query", "version", "--filter", "x")[0], 1)
-        self.assertEqual(self.daemons["web-1"].run("query", "version", "--timeout", "2")[0], USAGE)
+        self.assertEqual(self.daemons["web-1"].run("query", "version", "--timeout", "3m")[0], USAGE)
 
     def test_every_daemon_answers_what_is_built_in(self):
         versions, _ = self.query("version")

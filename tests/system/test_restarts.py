@@ -235,7 +235,7 @@ def test_rejoin_brings_the_host_and_its_services_back():
         two.ask_overlay("PUT", "/services/web", {"port": 80})
         identity = two.view()["id"]
         published = []
-        for back in (["rejoin", "--overlay", "demo"], ["join", address_of(one), "--wait", "60"]):
+        for back in (["rejoin", "--overlay", "demo"], ["join", address_of(one), "--timeout", "60"]):
             published += [f"before {back[0]}", f"during {back[0]}"]
             one.publish("t", published[-2])
             eventually(lambda: is_listed(one) and published[-2] in follower.payloads(),

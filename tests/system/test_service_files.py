@@ -251,7 +251,7 @@ class ServiceFiles(HostTest):
         self.assertIn(f"published in second too:\n  {self.files}/all.toml\nto keep", err)
         with Daemon("--overlay", "third", "--bind", "127.0.0.1:0", "--name", "other",
                     prefix=self.agent.prefix) as other:
-            code, _, err = self.agent.run("join", other.run("invite")[1], "--wait", PATIENCE)
+            code, _, err = self.agent.run("join", other.run("invite")[1], "--timeout", PATIENCE)
         self.assertEqual(code, OK, err)
         self.assertIn(f"published in third too:\n  {self.files}/all.toml\nto keep", err)
 

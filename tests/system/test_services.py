@@ -238,7 +238,7 @@ class Services(Hosts):
         eventually(lambda: self.missing(self.one, "db") == {"db": "its host is dead"})
 
     def test_whoever_waits_is_answered(self):
-        code, _, err = self.one.run("service", "wait", "late", "--for", "100ms")
+        code, _, err = self.one.run("service", "wait", "late", "--timeout", "100ms")
         self.assertEqual(code, TIMED_OUT)
         self.assertIn("0 of 1 instances", err)
         answers = []

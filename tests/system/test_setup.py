@@ -372,9 +372,6 @@ class Surface(unittest.TestCase):
     def test_kv_is_state(self) -> None:
         self.assertEqual(run("kv", "put", "--help"), run("state", "put", "--help"))
 
-    def test_an_error_names_the_flag_that_was_typed(self) -> None:
-        self.assertIn("error: --for: '2' has no unit", run("service", "wait", "x", "--for", "2")[2])
-
     def test_an_invitation_is_never_called_a_token(self) -> None:
         for words in (["invite"], ["join"], ["init"], ["admission", "withdraw"]):
             text = re.sub(r"(?ms)^  --token.*?(?=^  --[^t]|^$)", "", run("help", *words)[1])

@@ -19,7 +19,7 @@ class SmallMachines(NetworkTest):
 
     def assert_event_arrives(self, sender: Daemon, receiver: Daemon, topic: str) -> None:
         self.ask(sender, "publish", topic, "sent")
-        event = self.ask(receiver, "subscribe", topic, "--from=oldest", "-n", 1, "--give-up", 30)
+        event = self.ask(receiver, "subscribe", topic, "--from=oldest", "-n", 1, "--timeout", 30)
         self.assertEqual(event["payload"], "sent")
 
     def counter(self, daemon: Daemon, name: str) -> int:

@@ -83,7 +83,7 @@ class Subscribers(unittest.TestCase):
 
     @pytest.mark.smoke
     def test_only_daemons_with_a_reader_get_marked_events(self):
-        readers = [self.subscribe(daemon, "--give-up", "120", "metrics.cpu.*")
+        readers = [self.subscribe(daemon, "--timeout", "120", "metrics.cpu.*")
                    for daemon in self.readers]
         eventually(lambda: self.interest_known(("reader1", "reader2")))
         self.assertEqual(self.overlay(self.publisher)["subscriber_topics"], ["metrics.>"])

@@ -372,7 +372,7 @@ def test_a_drain_waits_for_the_acknowledgement_and_a_rejection_is_a_condition():
                    "the other host lists it as a reader")
 
         def drain(wait):
-            code, out, err = other.run("service", "drain", "web", "--for", wait)
+            code, out, err = other.run("service", "drain", "web", "--timeout", wait)
             return code, " ".join((out + err).split())
         named = "xDS client probe on home (it has not acknowledged the list)"
         check(eventually(lambda: named in drain("1s")[1]) and drain("1s")[0] == TIMED_OUT,

@@ -87,8 +87,10 @@ struct Evict : RulingCommand {
 
     ListOption hosts{this, "host HOST", "Names or ids.", kRequired, NotEmpty{}};
     /// Instead of the timeout of the request.
-    DurationOption timeout{
-        this, "--timeout", "How long to wait for the members and the readers.", {.preset = "30s"}};
+    DurationOption timeout{this,
+                           "--timeout",
+                           "How long to wait for the members and the readers.",
+                           {.preset = "30s", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         const runtime::SteadyClock clock;

@@ -106,7 +106,7 @@ struct ConfigPropose : OverlayCommand {
     DurationOption health_interval{this,
                                    "--health-interval",
                                    "The trial takes three of them.",
-                                   {.preset = "10s", .min = "1s", .max = "1h", .bare_unit = "ms"}};
+                                   {.preset = "10s", .min = "1s", .max = "1h"}};
     Flag is_traffic_allowed{this, "--allow-traffic",
                             "Go on although canaries send over four times as much as before."};
     OperatorFile operator_file{this};
@@ -147,7 +147,7 @@ ended.)",
     family.add<ConfigPropose>("propose", "Change settings on all members.",
                               R"(Examples:
   grapevine config propose retention_age=10m --operator-key ops.key
-  grapevine config propose profile=wan --canary 5% --health-interval 60000 --operator-key ops.key
+  grapevine config propose profile=wan --canary 5% --health-interval 1m --operator-key ops.key
   grapevine config propose profile= --operator-key ops.key      as each member is configured
   grapevine config propose zone_label=dc ring_pause=5s --operator-key ops.key
 

@@ -40,7 +40,7 @@ struct Demo : Command {
     DurationOption seconds{this,
                            "--seconds",
                            "End so long after the last step, instead of at Ctrl-C.",
-                           {.min = "0s", .max = "1d", .bare_unit = "s"}};
+                           {.min = "0s", .max = "1d", .takes_plain_seconds = true}};
     TextOption profile{this, "--profile PROFILE", "How fast failures are detected.", Preset{"fast"},
                        Choices{"fast", "lan"}};
     DecimalOption rate{this, "--rate R", "Events per second that the daemons exchange meanwhile.",

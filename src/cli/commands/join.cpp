@@ -70,10 +70,10 @@ struct Join : OverlayCommand {
                        "What `grapevine invite` has printed (- reads it from standard input), or "
                        "HOST[:PORT] of members.",
                        kRequired};
-    Deadline timeout{this,
-                     "--wait",
-                     "How long to wait for the answer of a seed; 0s does not wait.",
-                     {.preset = "5s", .min = "0s", .max = "1h", .bare_unit = "s"}};
+    DurationOption timeout{this,
+                           "--timeout",
+                           "How long to wait for the answer of a seed; 0s does not wait.",
+                           {.preset = "5s", .min = "0s", .max = "1h", .takes_plain_seconds = true}};
     Flag has_dns{this, "--dns", "Let the programs of this host find services by name."};
 
     Attempt<void> run() override {

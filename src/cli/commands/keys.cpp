@@ -119,10 +119,11 @@ struct KeysRotate : OverlayCommand {
                        "Do not wait for this member, by name or id. May be repeated."};
     OperatorFile operator_file{this};
     Flag is_waiting{this, "--wait", "Return when no member uses the old key any more."};
-    Deadline timeout{this,
-                     "--give-up",
-                     "With --wait: how long.",
-                     {.preset = "10m", .min = "1s", .max = "1d", .bare_unit = "s"}};
+    DurationOption timeout{
+        this,
+        "--timeout",
+        "With --wait: how long.",
+        {.preset = "10m", .min = "1s", .max = "1d", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         json::object wanted;

@@ -95,11 +95,11 @@ struct LabDetectors : JsonCommand {
     DurationOption stall{this,
                          "--stall",
                          "In the rows with stalls, one member stops for this time every second.",
-                         {.preset = "300ms", .min = "0s", .max = "10m", .bare_unit = "ms"}};
+                         {.preset = "300ms", .min = "0s", .max = "10m"}};
     DurationOption calm{this,
                         "--calm",
                         "Simulated time before the first crash, to measure bytes and false deaths.",
-                        {.preset = "30s", .min = "1s", .max = "1d", .bare_unit = "s"}};
+                        {.preset = "30s", .min = "1s", .max = "1d", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         sim::DetectorLab lab;

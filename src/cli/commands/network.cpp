@@ -71,7 +71,7 @@ struct Reachability : OverlayCommand {
     DurationOption age{this,
                        "--age",
                        "Members test again what they know for longer than this.",
-                       {.preset = "5s", .min = "0s", .max = "1h", .bare_unit = "s"}};
+                       {.preset = "5s", .min = "0s", .max = "1h", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         const std::string path = fmt::format("/reachability?age_ms={}", age.ms());

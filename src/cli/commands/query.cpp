@@ -73,7 +73,7 @@ struct Query : OverlayCommand {
     DurationOption timeout{this,
                            "--timeout",
                            "How long to wait for members that do not answer.",
-                           {.preset = "2s", .max = "2m"}};
+                           {.preset = "2s", .max = "2m", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         json::object question{{"name", *name}, {"timeout_ms", timeout.ms()}};

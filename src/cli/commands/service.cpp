@@ -267,7 +267,8 @@ struct ServiceWait : OverlayCommand {
 
     TextOption name{this, "name NAME", "The name of a service.", kRequired};
     NumberOption count{this, "-n,--count N", "How many instances.", Preset{1}, Range{1, 20'000}};
-    Deadline timeout{this, "--for", "How long to wait.", {.preset = "1m"}};
+    DurationOption timeout{
+        this, "--timeout", "How long to wait.", {.preset = "1m", .takes_plain_seconds = true}};
     Flag has_readers{this, "--readers", "Also until its readers have these instances."};
 
     Attempt<void> run() override {

@@ -76,7 +76,10 @@ struct ServiceStop : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
     TextOption id{this, "id ID", "The id of an instance on this host.", kRequired, NotEmpty{}};
-    Deadline timeout{this, "--for", "How long to wait for its readers.", {.preset = "30s"}};
+    DurationOption timeout{this,
+                           "--timeout",
+                           "How long to wait for its readers.",
+                           {.preset = "30s", .takes_plain_seconds = true}};
     IfAwake if_awake{this};
     OrUnit unit{this};
 
@@ -155,13 +158,16 @@ struct ServiceDrain : ServiceMaintenance {
                            "--ends-in",
                            "Announce a maintenance: nobody is paged for it in this time, as 2h.",
                            {.min = "1s", .max = "30d"}};
-    Deadline timeout{this, "--for", "How long to wait for the readers.", {.preset = "30s"}};
+    DurationOption timeout{this,
+                           "--timeout",
+                           "How long to wait for the readers.",
+                           {.preset = "30s", .takes_plain_seconds = true}};
     DurationOption wait{
         this,
         "--wait",
         "Do not wait for the readers. Connected applications are asked to end after "
         "this time.",
-        {.min = "0s", .excludes = "--for"}};
+        {.min = "0s"}};
 
     Attempt<void> run() override {
         const std::int64_t wait_ms = timeout.ms();

@@ -56,10 +56,11 @@ struct Subscribe : OverlayCommand {
     Flag is_only_payloads{this, "--lines",
                           "Print only each payload and a line feed; notices go to standard error.",
                           Excludes{"--json"}};
-    Deadline timeout{this,
-                     "--give-up",
-                     "End with exit code 5 if the count is not reached by then; 0s: never.",
-                     {.preset = "0s", .min = "0s", .max = "365d", .bare_unit = "s"}};
+    DurationOption timeout{
+        this,
+        "--timeout",
+        "End with exit code 5 if the count is not reached by then; 0s: never.",
+        {.preset = "0s", .min = "0s", .max = "365d", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         const Duration time_max = timeout.ms() > 0 ? *timeout : Duration::max();

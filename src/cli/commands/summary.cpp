@@ -115,7 +115,7 @@ struct SummaryDefine : StatementCommand {
     DurationOption expires_in{this,
                               "--expires-in",
                               "The statement ends after this time; without it, never.",
-                              {.min = "0s", .bare_unit = "ms"}};
+                              {.min = "0s"}};
 
     Attempt<void> run() override {
         json::object wanted{{"sql", *select}};
@@ -173,7 +173,7 @@ hosts. A * marks the part that contains this member.)");
                               R"(Examples:
   grapevine summary define load --operator-key ops.key \
       "select sum(record_number('load')) as load from members"
-  grapevine summary define users --operator-key ops.key --expires-in 86400000 \
+  grapevine summary define users --operator-key ops.key --expires-in 1d \
       "select hll(record('user')) as user from members"
 
 In the statement, the parts of a zone are members, and their values are records. In the zone above,

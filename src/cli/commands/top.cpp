@@ -17,10 +17,11 @@ constexpr int kStandardOutput = 1;
 struct Top : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    DurationOption interval{this,
-                            "--interval",
-                            "Time from one picture to the next.",
-                            {.preset = "1s", .min = "200ms", .max = "1m", .bare_unit = "s"}};
+    DurationOption interval{
+        this,
+        "--interval",
+        "Time from one picture to the next.",
+        {.preset = "1s", .min = "200ms", .max = "1m", .takes_plain_seconds = true}};
     NumberOption count{this, "-n,--count N", "End after so many pictures; 0: until Ctrl-C."};
 
     Attempt<void> run() override {

@@ -14,10 +14,10 @@ struct Trace : OverlayCommand {
     TextOption event{this, "event EVENT", "Its id, as grapevine publish --trace prints it.",
                      kRequired};
     TextOption svg_file{this, "--svg FILE", "Write a picture of the tree to this file."};
-    Deadline timeout{this,
-                     "--wait",
-                     "How long to wait for members that do not answer.",
-                     {.preset = "2s", .max = "30s", .bare_unit = "s"}};
+    DurationOption timeout{this,
+                           "--timeout",
+                           "How long to wait for members that do not answer.",
+                           {.preset = "2s", .max = "30s", .takes_plain_seconds = true}};
 
     Attempt<void> run() override {
         const auto id = GV_TRY(attempt(control::parse_event_id(*event, "event"), ExitCode::usage));
