@@ -16,10 +16,8 @@ struct OperatorWord {
     std::string public_key;               ///< base64url of 32 bytes.
     std::string draft;                    ///< As received in `ToSign`; empty: the first time.
     std::vector<std::string> signatures;  ///< base64url of 64 bytes each.
-    /// Instead of the fields above: the secret key, with which the daemon signs. Deprecated.
-    std::string secret;
 
-    [[nodiscard]] bool is_given() const { return !public_key.empty() || !secret.empty(); }
+    [[nodiscard]] bool is_given() const { return !public_key.empty(); }
 };
 
 /// Instead of what was asked for: nothing has changed, and the operator has to sign this first.

@@ -25,7 +25,7 @@ OperatorKey key_of(const crypto::Secret<32>& seed) {
 Outcome<crypto::Secret<32>> parse_seed(std::string_view text) {
     if (const auto seed = crypto::parse_secret(text)) return *seed;
     return refuse(Refusal::Code::invalid, "this is not an operator key",
-                  "give a file that `grapevine operator new` has written", "operator_key");
+                  "give a file that `grapevine operator new` has written");
 }
 
 /// Epoch and body in the signed part of a notice (FORMAT.md, 7.2).

@@ -21,7 +21,7 @@ OperatorKey make_operator_key();
 /// The key pair of this secret half; white space around it is ignored. Refuses anything else.
 Outcome<OperatorKey> read_operator_key(std::string_view text);
 
-/// The identity that signs with this secret half. Refuses anything else (field `operator_key`).
+/// The identity that signs with this secret half. Refuses anything else.
 Outcome<crypto::Identity> signer_of(const std::string& secret);
 
 /// A decision that an operator can sign.

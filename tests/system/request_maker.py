@@ -251,7 +251,7 @@ class Maker:
             return {self.dice.choice(["dc", "load"]): self.word("value")}
         # Many fields exclude each other, so few are given.
         share = min(0.5, self.dice.choice([1, 1, 3]) / (len(properties) or 1))
-        usual = ("operator_key", "port", "bind")
+        usual = ("operator", "port", "bind")
         return {name: self.value(inner, name) for name, inner in properties.items()
                 if name in schema.get("required", ())
                 or self.chance(0.8 if name in usual else share)}

@@ -13,9 +13,11 @@ Requests name seeds and addresses to check. The test therefore runs in a network
 loopback, and without /run, where the resolvers of the host have their sockets.
 """
 
+import base64
 import collections
 import concurrent.futures
 import contextlib
+import dataclasses
 import gzip
 import http.client
 import itertools
@@ -28,6 +30,7 @@ import threading
 import time
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from answer_judge import Judge, Wrong, require
 from harness import claims
@@ -60,7 +63,9 @@ class Subject:
         code, out, err = run("operator", "new", "--out", key_file, "--json")
         assert code == 0, err
         self.operator = json.loads(out)["public_key"]
-        self.known = {"operator": [self.operator], "operator_key": [key_file.read_text().strip()]}
+        self.operator_key = Ed25519PrivateKey.from_private_bytes(
+            base64.urlsafe_b64decode(key_file.read_text().strip() + "="))
+        self.known = {"operator": [self.operator]}
         self.token_id = None
         self.is_disturbed = False
 
@@ -116,6 +121,17 @@ class Subject:
             self.two.ask_overlay("PUT", "/services/web", {"port": 80})
             self.ask("POST", "/v1/overlays",
                      {**demo, "bind": "127.0.0.1:0", "seeds": [demo["bind"]]})
+
+    def signed(self, request: Request, problem: dict[str, str]) -> Request | None:
+        """The request again, with the signature that the daemon has asked for."""
+        body = json.loads(request.body)
+        if body.get("operator") != self.operator:
+            return None
+        signature = self.operator_key.sign(base64.urlsafe_b64decode(problem["to_sign"] + "=="))
+        body["draft"] = problem["draft"]
+        body["signatures"] = [*(body.get("signatures") or []),
+                              base64.urlsafe_b64encode(signature).decode().rstrip("=")]
+        return dataclasses.replace(request, body=json.dumps(body).encode()).encode()
 
     def learn(self, request, value):
         """Keeps the ids and secrets of an answer for later requests."""
@@ -175,7 +191,9 @@ class Run:
         seen = []
         try:
             with self.subject.connect(request.listener) as connection:
-                self.converse(connection, request, seen)
+                signed = self.converse(connection, request, seen)
+            if signed:  # The daemon refuses a fourth signature, which ends this.
+                self.exchange(number, signed)
         except (Wrong, OSError, http.client.HTTPException) as fault:
             self.faults.setdefault(
                 f"{request.route}: {str(fault) or repr(fault)}",
@@ -183,6 +201,7 @@ class Run:
                 f"          answer: {shortened(seen[-1] if seen else b'')}")
 
     def converse(self, connection, request, seen):
+        """Returns the next request, if the answer asks for a signature."""
         # The daemon may refuse a long request and close before all of it is sent.
         may_close = request.is_damaged or len(request.data) > 8192
         try:
@@ -214,6 +233,8 @@ class Run:
             self.subject.is_disturbed = True
         if is_endless:
             self.follow(connection, response, request, seen)
+        elif response.status == 403 and b'"to_sign"' in (body or b"") and not request.is_odd:
+            return self.subject.signed(request, json.loads(body))
 
     def follow(self, connection, response, request, seen):
         """Reads a stream for a moment, and leaves it at any point."""

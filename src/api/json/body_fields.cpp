@@ -34,9 +34,6 @@ void BodyFields::add_operator(control::OperatorWord& word, Operator presence) {
     add_optional("signatures", word.signatures,
                  {.about = "Base64url; one signature of each to_sign, in order.",
                   .max = control::kOperatorSignaturesMax});
-    add_optional("operator_key", word.secret,
-                 {.about = "Instead of the others: the secret key. The daemon uses it once.",
-                  .is_deprecated = true});
     if (presence == Operator::required && !word.is_given()) {
         check(missing("operator", "the public key of the operator"));
     }

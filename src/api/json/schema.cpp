@@ -42,7 +42,6 @@ json::object with_rules(json::object schema, const Rules& rules) {
     if (!rules.about.empty()) schema["description"] = rules.about;
     if (!rules.example.empty()) schema["examples"] = json::array{json::parse(rules.example)};
     if (!rules.default_json.empty()) schema["default"] = json::parse(rules.default_json);
-    if (rules.is_deprecated) schema["deprecated"] = true;
     return schema;
 }
 

@@ -42,7 +42,6 @@ struct Rules {
     std::string_view pattern = {};       ///< Of a text.
     std::string_view default_json = {};  ///< Of a field that can be left out.
     std::string_view schema = {};  ///< The named schema for the value of the field, or for entries.
-    bool is_deprecated = false;
     /// The maximum is checked, but is not in the schema, because it was not in that of a release.
     bool is_max_unstated = false;
     /// The daemon checks the range of a number and the choices, not the API.

@@ -30,12 +30,12 @@ TEST(KeysRoutes, rotate_with_what_was_given_and_without) {
     ASSERT_EQ(plain->response->status, 202);
     EXPECT_FALSE(bench.control.last<control::RotateKeys>().secret);
     const auto full = bench.ask("POST", "/v1/overlays/a/keys/rotate",
-                                R"({"key":"S","without":["b"],"operator_key":"O"})");
+                                R"({"key":"S","without":["b"],"operator":"P"})");
     ASSERT_EQ(full->response->status, 202);
     const auto& asked = bench.control.last<control::RotateKeys>();
     EXPECT_EQ(asked.secret, "S");
     EXPECT_EQ(asked.without, std::vector<std::string>{"b"});
-    EXPECT_EQ(asked.by.secret, "O");
+    EXPECT_EQ(asked.by.public_key, "P");
 }
 
 TEST(KeysRoutes, refuse_what_is_no_order) {
@@ -50,7 +50,16 @@ TEST(KeysRoutes, refuse_what_is_no_order) {
     for (std::size_t count = 0; count < kRotationWithoutMax; ++count) many += R"(,"m")";
     EXPECT_EQ(status("/keys/rotate", many + "]}"), 422) << "one more than kRotationWithoutMax";
     EXPECT_EQ(status("/wipes", R"({"part":"records"})"), 400) << "in whose name?";
-    EXPECT_EQ(status("/wipes", R"({"operator_key":"O"})"), 400);
+    EXPECT_EQ(status("/wipes", R"({"operator":"P"})"), 400);
+}
+
+TEST(KeysRoutes, take_no_secret_key_of_an_operator) {
+    Bench bench;
+    const auto order =
+        bench.ask("POST", "/v1/overlays/a/keys/rotate", R"({"operator_key":"SECRET"})");
+    EXPECT_EQ(order->response->status, 400);
+    EXPECT_TRUE(order->response->body.contains("operator_key")) << order->response->body;
+    EXPECT_FALSE(order->response->body.contains("SECRET"));
 }
 
 TEST(KeysRoutes, tell_an_operator_what_to_sign) {
@@ -87,8 +96,8 @@ TEST(KeysRoutes, rotating_and_wiping_take_an_admin) {
 
 TEST(KeysRoutes, wipes_are_ordered_and_listed) {
     Bench bench;
-    const auto order =
-        bench.ask("POST", "/v1/overlays/a/wipes", R"({"part":"state:cache/","operator_key":"O"})");
+    const auto order = bench.ask("POST", "/v1/overlays/a/wipes",
+                                 R"({"part":"state:cache/","operator":"P","signatures":["S"]})");
     ASSERT_EQ(order->response->status, 202);
     EXPECT_EQ(bench.control.last<control::Wipe>().part, "state:cache/");
     const auto list = bench.ask("GET", "/v1/overlays/a/wipes");

@@ -26,13 +26,13 @@ TEST(ConfigRoutes, propose_what_was_given) {
     const auto exchange =
         bench.ask("POST", "/v1/overlays/a/config",
                   R"({"settings":{"profile":"","retention_age":"10m"},"canary_permille":50,)"
-                  R"("health_interval_ms":2000,"operator_key":"O"})");
+                  R"("health_interval_ms":2000,"operator":"P"})");
     ASSERT_EQ(exchange->response->status, 202);
     const auto& asked = bench.control.last<control::ProposeRollout>();
     EXPECT_EQ(asked.settings, (control::Labels{{"profile", ""}, {"retention_age", "10m"}}));
     EXPECT_EQ(asked.canary_permille, 50U);
     EXPECT_EQ(asked.health_interval_ms, 2000U);
-    EXPECT_EQ(asked.by.secret, "O");
+    EXPECT_EQ(asked.by.public_key, "P");
     EXPECT_EQ(bench.ask("POST", "/v1/overlays/a/config/return")->response->status, 202);
 }
 
@@ -42,9 +42,9 @@ TEST(ConfigRoutes, refuse_what_is_no_order) {
         return static_cast<int>(bench.ask("POST", "/v1/overlays/a/config", body)->response->status);
     };
     EXPECT_EQ(status(R"({"settings":{"a":"b"}})"), 400) << "in whose name?";
-    EXPECT_EQ(status(R"({"settings":["a"],"operator_key":"O"})"), 400);
-    EXPECT_EQ(status(R"({"settings":{"a":"b"},"operator_key":"O","canary":1})"), 400);
-    std::string many = R"({"operator_key":"O","settings":{"s":"1")";
+    EXPECT_EQ(status(R"({"settings":["a"],"operator":"P"})"), 400);
+    EXPECT_EQ(status(R"({"settings":{"a":"b"},"operator":"P","canary":1})"), 400);
+    std::string many = R"({"operator":"P","settings":{"s":"1")";
     for (std::size_t count = 0; count < control::kRolloutSettingsMax; ++count) {
         many += R"(,"s)" + std::to_string(count) + R"(":"1")";
     }

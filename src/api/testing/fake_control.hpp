@@ -209,8 +209,7 @@ public:
     }
     Outcome<control::Decided<control::WipeView>> wipe(const control::Wipe& what) override {
         asked_.emplace_back(what);
-        const bool is_signed = !what.by.secret.empty() || !what.by.signatures.empty();
-        if (!is_signed) return control::ToSign{"D", "B"};
+        if (what.by.signatures.empty()) return control::ToSign{"D", "B"};
         return control::WipeView{what.part, 3, 1'700'000'000'000};
     }
     std::vector<control::DecisionView> decisions() const override {

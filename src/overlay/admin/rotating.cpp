@@ -161,7 +161,7 @@ Outcome<std::vector<wire::Notice>> Overlay::sign_stages(RingPlan plan,
     if (!std::ranges::all_of(notices, is_good)) {
         return refuse(Refusal::Code::forbidden,
                       "only operators may rotate the keys of this overlay",
-                      "give the key of an operator: --operator-key FILE", "operator_key");
+                      "give the key of an operator: --operator-key FILE", "operator");
     }
     return notices;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/reader.hpp"
-#include "daemon/operator_key.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/os_random.hpp"
@@ -20,12 +19,7 @@ Refusal not_signed(std::string field, std::string message) {
 
 Outcome<OperatorSigner> OperatorSigner::from(const control::OperatorWord& word) {
     OperatorSigner signer;
-    if (word.secret.empty()) {
-        signer.public_key_ = GV_TRY(parse_operator(word.public_key));
-    } else {
-        signer.identity_ = GV_TRY(signer_of(word.secret));
-        signer.public_key_ = signer.identity_->public_key();
-    }
+    signer.public_key_ = GV_TRY(parse_operator(word.public_key));
     for (const std::string& text : word.signatures) {
         const auto bytes = from_base64url(text);
         crypto::Signature signature{};
@@ -51,7 +45,6 @@ Outcome<OperatorSigner> OperatorSigner::from(const control::OperatorWord& word) 
 }
 
 crypto::Signature OperatorSigner::sign(ByteView message) const {
-    if (identity_) return identity_->sign(message);
     for (const crypto::Signature& signature : signatures_) {
         if (crypto::verify(public_key_, message, signature)) return signature;
     }

@@ -43,7 +43,6 @@ private:
     OperatorSigner() = default;
     [[nodiscard]] control::ToSign to_sign() const;
 
-    std::optional<crypto::Identity> identity_;  ///< If the operator sent the secret key.
     crypto::PublicKey public_key_{};
     std::vector<crypto::Signature> signatures_;
     std::array<std::uint8_t, 32> random_{};
