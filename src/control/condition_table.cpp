@@ -241,7 +241,7 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::writes_refused, "writes_refused", Severity::error, ConditionScope::overlay,
      "writes of another member, and with them its services, are dated more than a minute "
      "ahead",
-     "set the clocks right, and upgrade that daemon if it is older than 0.3.0"},
+     "set the clocks right"},
     {ConditionKind::xds_instance_unfit, "xds_instance_unfit", Severity::warning,
      ConditionScope::daemon, "gRPC clients cannot use an instance as it is registered",
      "correct the registration that the text names"},

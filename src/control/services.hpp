@@ -332,8 +332,8 @@ public:
 
 /// Checks texts, ranges and limits, and completes what may be left out.
 [[nodiscard]] Outcome<ServiceSpec> completed(ServiceSpec spec);
-/// The same for what is read from the store. Releases up to 0.2.0 accepted texts that are no
-/// address, such as "10.0.0.7:80", and their instances must not vanish at an upgrade.
+/// The same for what is read from the store. A stored address can be any text, such as
+/// "10.0.0.7:80", and its instance must not vanish.
 [[nodiscard]] Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec);
 
 }  // namespace grapevine::control

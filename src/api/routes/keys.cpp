@@ -1,12 +1,8 @@
-#include <fmt/core.h>
-
 #include "api/asking.hpp"
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
 #include "api/routes.hpp"
 #include "base/limits.hpp"
-#include "base/service_keys.hpp"
-#include "control/services_lookup.hpp"
 
 // The keys of an overlay, and what is wiped in it.
 namespace grapevine::api {
@@ -121,32 +117,9 @@ void handle_list_wipes(Service& service, const CallPointer& call) {
     ask(service, call, [](const control::OverlayAdmin& overlay) { return overlay.wipes(); });
 }
 
-/// Daemons before 0.3.0 do not publish their services again after a wipe.
-Outcome<void> check_spares_services(Service& service, const Call& call, std::string_view part) {
-    constexpr std::string_view kPrefixed = "state:";
-    if (part != "state" && !part.starts_with(kPrefixed)) return {};
-    const std::string_view prefix = part.substr(std::min(part.size(), kPrefixed.size()));
-    if (!kServiceKeyPrefix.starts_with(prefix) && !prefix.starts_with(kServiceKeyPrefix)) return {};
-    const auto services = service.control().services(call.path_value("overlay"));
-    if (!services) return {};  // The wipe itself says what is wrong with the overlay.
-    const control::ServiceLookup& lookup = (*services)->lookup();
-    std::optional<control::ServiceHost> older;
-    lookup.visit_hosts([&](const control::HostBrief& host) {
-        if (!older && host.is_up && host.is_older) older = lookup.host(host.id);
-    });
-    if (!older) return {};
-    return refuse(Refusal::Code::conflict,
-                  fmt::format("the daemon of '{}' is older than 0.3.0, so its services would "
-                              "leave all lists and not return",
-                              older->name),
-                  "upgrade it first, or wipe only some keys: state:PREFIX", "part");
-}
-
 void handle_wipe(Service& service, const CallPointer& call) {
     const auto wanted = decode<control::Wipe>(call->request.body);
     if (!wanted) return call->refuse(wanted.error());
-    if (const auto spared = check_spares_services(service, *call, wanted->part); !spared)
-        return call->refuse(spared.error());
     ask(service, call,
         [wipe = *wanted](control::OverlayAdmin& overlay) { return overlay.wipe(wipe); });
 }

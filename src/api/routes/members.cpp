@@ -55,10 +55,9 @@ void add_fields(AnswerFields& to, const control::MemberView& member) {
     to.add_optional("is_refused", member.is_refused,
                     {"In the news of its death: its host refuses datagrams, so only its daemon has "
                      "ended."});
-    to.add_optional(
-        "may_be_restarting", member.may_be_restarting,
-        {"It has left because its daemon stopped, and not because its machine shuts "
-         "down or it leaves on purpose. Daemons before 0.7.0 do not tell these apart."});
+    to.add_optional("may_be_restarting", member.may_be_restarting,
+                    {"It has left because its daemon stopped, and not because its machine shuts "
+                     "down or it leaves on purpose."});
     to.add_optional("path", member.path,
                     {.about = "How this daemon reaches it. Absent for the daemon's own member.",
                      .one_of = control::kMemberPathNames});

@@ -68,8 +68,6 @@ json::object year_json(const sim::year::Verdict& verdict, std::uint64_t seed) {
         {"first", std::move(first)}};
     for (std::size_t index = 0; index < verdict.excused.size(); ++index)
         year[sim::year::kExcuses.at(index).name] = verdict.excused.at(index);
-    // Releases up to 0.5.0 had this name for it.
-    year["rebooted"] = verdict.excused_as(sim::year::Excuse::unreported);
     return year;
 }
 

@@ -206,7 +206,6 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"state_taken_total", node.state().counters().taken},
         {"state_exchanges_total", node.state().counters().exchanges},
         {"state_copies_total", node.state().counters().copies},
-        {"state_resets_total", 0},  // Released; no copy is dropped any more.
         {"state_dormant_cells", node.state().dormant().count()},
         {"state_horizon_seconds",
          protocol::milliseconds_of(node.state().floor().horizon().date) / 1000},
