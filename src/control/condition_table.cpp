@@ -46,11 +46,6 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::disk_failing, "disk_failing", Severity::error, ConditionScope::daemon,
      "the last write failed, or the disk does not answer",
      "free some space, or look for errors of the disk in the kernel's log"},
-    {ConditionKind::dns_setup_outdated, "dns_setup_outdated", Severity::warning,
-     ConditionScope::daemon,
-     "the interface `grapevine-dns` has the address that 0.6.0 or an earlier version gave it, "
-     "so the host's own name can resolve to 169.254.86.53",
-     "run `grapevine dns enable` as root on this host"},
     {ConditionKind::events_flooding, "events_flooding", Severity::warning, ConditionScope::overlay,
      "the events of the named member fill the retention, and are removed within 30 "
      "seconds; it ends 30 seconds after the last such removal",

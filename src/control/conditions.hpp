@@ -22,7 +22,6 @@ enum class ConditionKind : std::uint8_t {
     decisions_refused,
     decisions_unadopted,
     disk_failing,
-    dns_setup_outdated,
     events_flooding,
     events_held_up,
     events_lost,

@@ -28,8 +28,7 @@ struct ResolvedList {
 };
 
 bool is_our_link(std::string_view description) {
-    return description.contains(daemon::kResolverBridge) ||
-           description.contains(daemon::kResolverPort);
+    return description.contains(daemon::kResolverBridge);
 }
 
 /// Reads lines such as "Global: 192.0.2.1" and "Link 2 (eth0): 192.0.2.2", which can be continued.

@@ -71,7 +71,7 @@ enum class BridgeAddress : std::uint8_t {
     documentation,  ///< Hazelcast and OpenSearch take it for the host's address.
 };
 
-/// Empty for a file that makes no bridge, such as the unit of 0.6.0 and earlier.
+/// Empty for a file that makes no bridge, such as that of dnsmasq.
 std::optional<BridgeAddress> bridge_address_in(std::string_view unit);
 /// An installed unit keeps its address, because running programs can be bound to it.
 BridgeAddress choose_bridge_address();

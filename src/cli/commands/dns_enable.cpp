@@ -52,7 +52,7 @@ std::string as_label(std::string name) {
 using ResolverSetup = std::vector<ResolverLines>;
 
 /// The name of an address resolves as soon as the lists of its overlay have settled, whatever the
-/// host is called by then. The unit does not run our program, so it also works after a downgrade.
+/// host is called by then.
 ///
 /// The daemon starts after network-online.target, so the 15 seconds must begin there. With After=
 /// on that target, a unit between nss-lookup.target and it would close a cycle, and systemd would
@@ -110,9 +110,8 @@ bool has_added_settings(const ResolverLines& drop_in) {
 /// For a setup that works. Its file stays if possible, because it can have lines for Docker.
 ResolverLines updated_lines(const ResolverSetup& present, const ResolverLines& fresh) {
     const ResolverLines* old = lines_in(present, fresh.file);
-    if (fresh.file.path != kResolvedUnit.path) return old != nullptr ? *old : fresh;
-    // The unit of 0.6.0 and earlier has no bridge.
-    if (old != nullptr) return bridge_address_in(old->text) ? *old : fresh;
+    if (old != nullptr) return *old;
+    if (fresh.file.path != kResolvedUnit.path) return fresh;
     old = lines_in(present, kResolvedDropIn);
     return old != nullptr && has_added_settings(*old) ? *old : fresh;
 }

@@ -253,7 +253,6 @@ std::vector<control::Condition> Host::find_conditions() const {
         if (!overlays_.contains(old)) found.push_back(bridge_missing(native, old));
     }
     if (add_conditions_) add_conditions_(found);
-    network_.add_conditions(found);
     seed_commands_.add_conditions(found);
     for (const auto& [name, entry] : overlays_) {
         if (entry.new_identity && loop_.now() < entry.new_identity->second)

@@ -1,10 +1,8 @@
 #include "daemon/host/network_watcher.hpp"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 
-#include "daemon/host/resolver_link.hpp"
 #include "daemon/host/turns.hpp"
 #include "runtime/log.hpp"
 
@@ -43,17 +41,6 @@ void NetworkWatcher::on_timer() {
     timer_.arm(loop_.now() + kNetworkLookInterval);
     list_interfaces();
     on_change_();
-}
-
-void NetworkWatcher::add_conditions(std::vector<control::Condition>& found) const {
-    const auto port = std::ranges::find(interfaces_, kResolverPort, &runtime::Interface::name);
-    const auto has_v4 = [](const Subnet& subnet) { return subnet.address.is_v4(); };
-    if (port == interfaces_.end() || std::ranges::none_of(port->addresses, has_v4)) return;
-    found.push_back({control::ConditionKind::dns_setup_outdated,
-                     {},
-                     "with the DNS setup of an earlier version, the host's own name can resolve to "
-                     "169.254.86.53, which other hosts cannot reach",
-                     "run as root on that host: grapevine dns enable"});
 }
 
 void NetworkWatcher::locate(const control::OverlaySpec& spec, const Endpoint& bound,

@@ -29,7 +29,6 @@ public:
     void locate(const control::OverlaySpec& spec, const Endpoint& bound,
                 control::Reply<Location> reply);
     [[nodiscard]] const std::vector<runtime::Interface>& interfaces() const { return interfaces_; }
-    void add_conditions(std::vector<control::Condition>& found) const;
 
 private:
     void list_interfaces();
