@@ -85,21 +85,10 @@ Attempt<void> LinePublisher::flush() {
     if (batch_count_ == 0) return {};
     const Bytes batch = std::exchange(batch_, {});
     const std::size_t count = std::exchange(batch_count_, 0);
-    if (has_batches_) {
-        auto sent = post("/batches", batch, count);
-        if (sent ||
-            !(sent.error().is_unknown_route() || sent.error().problem.ends_with(":conflict")))
-            return sent;
-        has_batches_ = false;
-    }
-    std::string path = "/events";
-    add_query(path, "topic", topic_);
-    for (Reader reader(batch); !reader.at_end();)
-        GV_TRY_VOID(post(path, read_batch_entry(reader).value().payload, 1));
-    return {};
+    return post(batch, count);
 }
 
-Attempt<void> LinePublisher::post(std::string_view path, ByteView body, std::size_t count) {
+Attempt<void> LinePublisher::post(ByteView body, std::size_t count) {
     // By then a daemon has restarted, or no longer waits for a slow member.
     constexpr std::chrono::seconds kLinesPatience(60);
     constexpr std::chrono::milliseconds kLinesPause(200);
@@ -111,7 +100,8 @@ Attempt<void> LinePublisher::post(std::string_view path, ByteView body, std::siz
         bool may_pass = published_ > 0;
         if (answer) {
             GV_TRY(remote_.overlay());
-            answer = remote_.send_bytes("POST", path, as_text(body), "application/octet-stream");
+            answer =
+                remote_.send_bytes("POST", "/batches", as_text(body), "application/octet-stream");
             if (answer) break;
             const Failure& failure = answer.error();
             if (failure.is_in_doubt) in_doubt_ = count;

@@ -26,7 +26,7 @@ private:
     Attempt<void> read_all(int descriptor);
     Attempt<void> add(std::string_view line);
     Attempt<void> flush();
-    Attempt<void> post(std::string_view path, ByteView body, std::size_t count);
+    Attempt<void> post(ByteView body, std::size_t count);
 
     Remote& remote_;
     std::string topic_;
@@ -34,7 +34,6 @@ private:
     std::size_t batch_count_ = 0;
     std::uint64_t published_ = 0;
     std::size_t in_doubt_ = 0;  ///< Lines of a request without an answer.
-    bool has_batches_ = true;   ///< Older daemons and gossiperl's overlays have none.
 };
 
 }  // namespace grapevine::cli

@@ -191,8 +191,8 @@ private:
                 const std::string cure = text_at(report, "cure");
                 if (!cure.empty() && std::ranges::count(cures, cure) == 0) cures.push_back(cure);
             }
-            // An overlay that waits for its address has tried no seed yet.
-            if (texts.empty()) texts.emplace_back("the daemon has not tried a seed yet");
+            // An invitation can be without seeds, and the configuration can name others.
+            if (texts.empty()) return {};
             if (clock.now() >= end) {
                 if (has_answer || is_evicted(remote, name))
                     GV_TRY_VOID(check_admission(remote, name));
