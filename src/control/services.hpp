@@ -238,8 +238,7 @@ struct Maintenance {
     std::optional<std::uint64_t> ends_in_ms{};
 };
 
-/// The reason that is shown for an instance that stops. `service run` of 0.2.0 sends it as the
-/// reason of a drain, which therefore counts as `Services::stop`.
+/// The reason that is shown for an instance that stops.
 inline constexpr std::string_view kStoppingReason = "it is being stopped";
 
 class OverlayStatus;

@@ -10,7 +10,6 @@
 #include "cli/commands/xds.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/reader_wait.hpp"
-#include "control/services.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/process/process.hpp"
@@ -84,12 +83,7 @@ public:
     void note_stop() { is_stopping_ = true; }
     /// Takes it out of the lists.
     Attempt<void> stop(Remote& remote) {
-        if (holder_ != 0) {
-            GV_TRY(remote.send_bytes("PUT", path("/stopping")));
-        } else {
-            GV_TRY(remote.send("PUT", path("/maintenance"),
-                               json::object{{"reason", control::kStoppingReason}}));
-        }
+        GV_TRY(remote.send_bytes("PUT", path("/stopping")));
         return {};
     }
     /// Tells the daemon why our connection is about to end.
