@@ -151,9 +151,9 @@ class Encodings(Slips):
         self.assert_works(piped(agent, b"\xff\xfe\0\xe9", "state", "put", "bytes", "-"))
         self.assertEqual(agent.ask_overlay("GET", "/state/bytes").json["value_base64"], "//4A6Q==")
         invitation = self.assert_works(agent.run("invite")).encode("utf-16")
-        error = self.assert_says(piped(agent, invitation, "join", "-", "--wait", "0"),
+        error = self.assert_says(piped(agent, invitation, "join", "-", "--timeout", "0"),
                                  "standard input is encoded in UTF-16LE")
-        self.assert_works(piped(agent, converted(invitation, error), "join", "-", "--wait", "0"))
+        self.assert_works(piped(agent, converted(invitation, error), "join", "-", "--timeout", "0"))
 
     def test_an_argument_that_is_not_utf8_is_named(self):
         agent = self.demo()
@@ -211,12 +211,15 @@ class Paths(Slips):
         self.assert_says(self.check(text='state = "/srv/$USER/gv"'), "state: the variable '$USER'")
         self.assert_says(run("operator", "new", "--out=~ann/ops.key"), "'~ann' is not replaced")
 
-    def test_a_state_folder_named_tilde_keeps_its_identity_also_when_it_is_moved(self):
+    def test_a_state_folder_named_tilde_is_refused_and_both_cures_keep_its_identity(self):
         self.config.write_text(f'state = "./~/gv"\n{OVERLAY}')
         identity = self.start_from_file()
         self.config.write_text(f'state = "~/gv"\n{OVERLAY}')
+        error = self.assert_says(self.check(), "a folder named '~' is in use")
+        cure = re.search(r"write (\S+) to keep .* move it to (\S+)", error)
+        self.config.write_text(f'state = "{cure[1]}"\n{OVERLAY}')
         self.assertEqual(self.start_from_file(), identity)
-        cure = re.search(r"means (\S+), .* move it to (\S+)", (self.folder / "log").read_text())
+        self.config.write_text(f'state = "~/gv"\n{OVERLAY}')
         pathlib.Path(cure[1]).rename(cure[2])
         self.assertEqual(self.start_from_file(), identity)
         self.assertEqual(self.check()[2], "")
@@ -239,7 +242,7 @@ class Settings(Slips):
         agent.ask("POST", "/v1/overlays", {"name": "demo", "bind": "127.0.0.1:0", "keys": [KEY],
                                            "seeds": ["udp://127.0.0.1:1,127.0.0.1:2"]})
         agent.ask_overlay("POST", "/join", {"seeds": ["127.0.0.1:3 127.0.0.1:4"]})
-        self.assert_works(agent.run("join", "127.0.0.1:5,udp://127.0.0.1:6", "--wait", "0"))
+        self.assert_works(agent.run("join", "127.0.0.1:5,udp://127.0.0.1:6", "--timeout", "0"))
         self.assertEqual(agent.view()["seeds"], [f"127.0.0.1:{port}" for port in range(1, 7)])
         many = " ".join(f"127.0.0.1:{port}" for port in range(1, 66))
         self.assertIn("at most 64", agent.ask_overlay("POST", "/invite", {"seeds": [many]}).text)
@@ -365,7 +368,7 @@ class Patterns(Slips):
         agent = self.demo()
         for pattern, cause in (("build.d*", "mixes a wildcard"), ("build.**", "mixes a wildcard"),
                                (">.done", "not the last token"), ("build.", "an empty token")):
-            self.assert_says(agent.run("subscribe", pattern, "--give-up", "30", "-n", "1"), cause)
+            self.assert_says(agent.run("subscribe", pattern, "--timeout", "30", "-n", "1"), cause)
         page = {"Accept": "application/json"}
         self.assertEqual(agent.ask_overlay("GET", "/events?service=w*", headers=page).status, 400)
         self.assertEqual(agent.ask_overlay("GET", "/events?service=*", headers=page).status, 200)

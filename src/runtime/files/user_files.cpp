@@ -68,12 +68,12 @@ Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesys
                                 !is_present(expanded.parent_path()));
     if (is_in_use) {
         std::error_code no_working_directory;  // Then it has not been found.
-        return ExpandedPath{
-            written,
-            fmt::format("'{}' means {}, because a folder named '{}' is in use there; write that "
-                        "full path, or stop the daemon and move it to {}",
-                        written, std::filesystem::absolute(literal, no_working_directory).string(),
-                        first, expanded.string())};
+        const auto full = std::filesystem::absolute(literal, no_working_directory);
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("'{}' means {}, but a folder named '{}' is in use here", written,
+                                  expanded.string(), first),
+                      fmt::format("write {} to keep using it, or stop the daemon and move it to {}",
+                                  full.string(), expanded.string()));
     }
     if (!own.starts_with('/')) {
         return refuse(Refusal::Code::invalid,

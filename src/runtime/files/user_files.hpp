@@ -23,9 +23,9 @@ struct ExpandedPath {
 /// Replaces `~`, `$HOME` or `${HOME}` at the start of a path, as a shell does for an argument but
 /// not in a file, a unit of systemd or behind `--flag=`. Refuses `~USER` and other variables.
 ///
-/// What exists under the name as it is written stays in use, because it may be a state folder with
-/// an identity. Relative paths count from `folder`, or if that is empty from the working directory.
-/// An empty `home` means that of this process.
+/// Also refuses a path that exists below a folder that is really named `~`, because it may be a
+/// state folder with an identity. Relative paths count from `folder`, or if that is empty from the
+/// working directory. An empty `home` means that of this process.
 Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesystem::path& folder,
                                   const std::string& home = {});
 

@@ -20,7 +20,7 @@ protected:
         auto result = expand_path(written, folder_.path(), home);
         if (!result) return result.error().message;
         if (result->path.starts_with(home)) result->path.replace(0, home.size(), "HOME");
-        return result->path + (result->warning.empty() ? "" : " with a warning");
+        return result->path;
     }
 
 private:
@@ -45,13 +45,13 @@ TEST_F(UserPaths, what_only_a_shell_replaces_is_refused_unless_it_exists) {
     EXPECT_EQ(expanded("a/$USER/gv"), "a/$USER/gv");
 }
 
-TEST_F(UserPaths, a_folder_below_one_named_tilde_stays_in_use_with_what_it_will_hold) {
+TEST_F(UserPaths, a_folder_below_one_named_tilde_is_refused_with_what_it_will_hold) {
     make("~/gv");
-    EXPECT_EQ(expanded("~/gv"), "~/gv with a warning");
-    EXPECT_EQ(expanded("~/gv/api.sock"), "~/gv/api.sock with a warning");
+    EXPECT_TRUE(expanded("~/gv").contains("a folder named '~' is in use"));
+    EXPECT_TRUE(expanded("~/gv/api.sock").contains("a folder named '~' is in use"));
     EXPECT_EQ(expanded("~/other"), "HOME/other");
     make("home/gv");
-    EXPECT_EQ(expanded("~/gv"), "~/gv with a warning");
+    EXPECT_TRUE(expanded("~/gv").contains("a folder named '~' is in use"));
 }
 
 TEST_F(UserPaths, the_empty_parents_of_a_moved_folder_are_not_in_use) {
