@@ -6,6 +6,7 @@ The tests mostly wait, so each runs in a process of its own, all at once.
 import collections
 import concurrent.futures
 import contextlib
+import http.server
 import json
 import resource
 import select
@@ -14,6 +15,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import threading
 
 import pytest
 
@@ -86,11 +88,11 @@ def test_a_drain_names_who_has_not_let_go():
         process = renderer(overlay, two)
         await_renderer(one)
         process.send_signal(signal.SIGSTOP)
-        code, found, err = readers(one, "drain", "web", "--for", "3s")
+        code, found, err = readers(one, "drain", "web", "--timeout", "3s")
         check(code == TIMED_OUT and "on two" in err, "a stopped renderer fails the drain", err)
         check(one.ports("web") == [82], "the instance is out all the same", found)
         process.send_signal(signal.SIGCONT)
-        code, found, err = readers(two, "drain", "web", "--for", "10m")
+        code, found, err = readers(two, "drain", "web", "--timeout", "10m")
         check(("two", "renderer", "refused") in found and code == TIMED_OUT,
               "a template that keeps its last instance is not waited for", err)
 
@@ -100,7 +102,7 @@ def test_a_drain_waits_over_restarts_of_both_daemons():
         process = renderer(overlay, two)
         await_renderer(one)
         process.send_signal(signal.SIGSTOP)
-        drain = spawn(overlay, one, "service", "drain", "web", "--for", "10m")
+        drain = spawn(overlay, one, "service", "drain", "web", "--timeout", "10m")
         eventually(lambda: two.ports("web") == [82], "the drain has begun")
         one.restart()
         all_see(overlay.hosts)
@@ -148,7 +150,7 @@ def test_a_drain_that_is_undone_or_names_nothing_fails():
         process = renderer(overlay, two)
         await_renderer(one)
         process.send_signal(signal.SIGSTOP)
-        drain = spawn(overlay, one, "service", "drain", "web", "--for", "10m")
+        drain = spawn(overlay, one, "service", "drain", "web", "--timeout", "10m")
         eventually(lambda: two.ports("web") == [82], "the drain has begun")
         one.ok("service", "restore", "web")
         process.send_signal(signal.SIGCONT)
@@ -180,10 +182,10 @@ def test_a_drain_waits_for_a_dead_host_until_it_is_forgotten():
         await_renderer(one)
         two.kill()
         eventually(lambda: one.ports("web") == [81], "the host is dead")
-        code, _, err = readers(one, "drain", "web", "--for", "1s")
+        code, _, err = readers(one, "drain", "web", "--timeout", "1s")
         check(code == TIMED_OUT and "on two" in err, "its renderer still has the instance", err)
         eventually(lambda: one.run("forget", "two")[0] == OK, "the host is forgotten")
-        code, found, err = readers(one, "drain", "web", "--for", "10m")
+        code, found, err = readers(one, "drain", "web", "--timeout", "10m")
         check(code == OK and all(host == "one" for host, _, _ in found),
               "the drain no longer waits for it", err)
 
@@ -256,8 +258,51 @@ def test_the_stop_of_the_only_instance_waits_for_no_reader() -> None:
             eventually(lambda: any(each["port"] == 82 for each in
                                    one.get(f"/services/web?status={status}")["instances"]),
                        f"another instance is {status}")
-            code, _, err = readers(one, "stop", "web", "--for", "1s")
+            code, _, err = readers(one, "stop", "web", "--timeout", "1s")
             check(code == TIMED_OUT, "then the stop waits", err)
+
+
+def test_a_run_without_a_connection_says_by_its_route_that_it_stops() -> None:
+    asked = []
+
+    class NeverHolds(http.server.BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            asked.append(f"{self.command} {self.path.removeprefix('/v1/overlays/demo/services')}")
+            body = b'{"service":{"id":"web"}}'
+            self.send_response(503 if self.path.endswith("/hold") else 200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_PUT = do_POST = do_DELETE = do_GET
+
+    with contextlib.ExitStack() as stack:
+        server = stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), NeverHolds))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        stack.callback(server.shutdown)
+        runner = subprocess.Popen(
+            [BINARY, "service", "run", "web", "--drain", "0s", "-o", "demo", "--token", "t",
+             "--url", f"http://127.0.0.1:{server.server_port}", "--", "sleep", "600"],
+            env=environment(), preexec_fn=end_with_parent)
+        stack.callback(runner.kill)
+        eventually(lambda: "GET /web/hold" in asked, "the program runs")
+        runner.terminate()
+        runner.wait(PATIENCE)
+        check([each for each in asked if each.startswith("PUT")] == ["PUT /web/stopping"],
+              "it uses the route, and no drain", asked)
+
+
+def test_the_drain_by_which_a_run_of_0_8_0_stops_does_not_keep_its_successor_out() -> None:
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        old = Program(overlay, host, "old", 81)
+        eventually(lambda: host.ports("web") == [81], "it is listed")
+        host.ask_overlay("PUT", "/services/web/maintenance", {"reason": "it is being stopped"})
+        check(host.ports("web") == [], "the stop takes it out")
+        old.end()
+        Program(overlay, host, "new", 81)
+        eventually(lambda: host.ports("web") == [81], "its successor is listed without a restore")
 
 
 def test_two_versions_run_beside_each_other_and_their_name_means_both():
