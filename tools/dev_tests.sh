@@ -10,7 +10,7 @@ CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan
 # They also follow `site`, after which build/release/grapevine is linked again.
 RELEASE_STEPS=(layers format workflows build unit web system clients scenarios site
     calls consul-clients grpc-clients frameworks benchmarks
-    libraries old-programs mono lint-libraries sanitizers fuzz asan
+    libraries mono lint-libraries sanitizers fuzz asan
     setup provisioning platforms install deploys containers pipeline pipeline-hosts alerts endurance
     kubernetes other-builds upgrades unit-gcc tsan arm bare
     seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
@@ -83,7 +83,7 @@ step_lint() {
         examples/pipeline/{bin,fetch,machine,pack,run,status,host/{postinst,prerm,resign,start}} |
         run_logged xargs -0 shellcheck -x
     run_logged flake8 . tests/consul/suites/consul
-    run_logged mypy tools/*.py tests/compatibility bench/*.py lab
+    run_logged mypy tools/*.py tests/compatibility tests/libraries bench/*.py lab
     run_logged mypy bench/plain_callers/caller.py
     run_logged mypy --ignore-missing-imports bench/peers/sidebyside bench/throughput/libraries
     run_logged mypy tests/alerts tests/calls tests/consul tests/containers tests/endurance
@@ -361,22 +361,16 @@ step_clients() {
 }
 
 # All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
-step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
+step_libraries() {
+    GRAPEVINE_CLIENTS=all test_libraries
+    AS_ROOT=1 run_pytest tests/libraries
+}
 step_lint-libraries() {
     GRAPEVINE_CLIENTS=all test_libraries --only-lint
     # Without go vet, which would download and compile the clients of NATS and etcd.
     if gofmt -d bench tests/frameworks 2>&1 | grep .; then return 1; fi
 }
 step_mono() { test_libraries --no-lint csharp; }
-
-# The second run is for .NET; in the first, C# runs on Mono.
-step_old-programs() {
-    use_program
-    JOBS=$JOBS run_logged python3 -B tests/compatibility/old_programs.py
-    GRAPEVINE_CLIENTS=all run_logged python3 -B tests/compatibility/old_programs.py csharp
-    AS_ROOT=1 run_pytest tests/compatibility/test_opposite_programs.py
-    fail_if_left_out
-}
 
 # pytest would skip the tests, and the step would pass.
 need_root() {
@@ -602,15 +596,14 @@ need_for_steps() {
     local step sections=(gcc test)
     for step in "$@"; do
         case $step in
-            workflows | *libraries | old-programs | calls | platforms | consul-clients | \
-                containers | setup | kubernetes)
+            workflows | *libraries | calls | platforms | consul-clients | containers | setup | \
+                kubernetes)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
             mono | pipeline | calls) sections+=(clients) ;;
             frameworks) sections+=(clients frameworks) ;;
             *libraries) sections+=(lint clients libraries) ;;
-            old-programs) sections+=(clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
             benchmarks) need_micromamba "$step" && sections+=(bench peers) ;;
             upgrades) sections+=(released) ;;

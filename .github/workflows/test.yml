@@ -31,7 +31,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # The steps upgrades and old-programs take earlier releases from git.
+          fetch-depth: 0 # The steps upgrades and frameworks take the latest release from git.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -1,4 +1,4 @@
-"""Reads the help of a command, as versions since 0.4.0 print it."""
+"""Reads the help of a command."""
 
 import re
 from typing import Any
@@ -9,7 +9,7 @@ _FLAG = re.compile(r"(?:(-\w), )?(--[\w-]+)(?: \[?([^:=\]]+))?")
 
 
 def parse(text: str) -> dict[str, Any]:
-    """Returns the same as `surface.parse_help`."""
+    """Names of commands; flags and positionals with what is said of their values."""
     command: dict[str, Any] = {"commands": [], "flags": {}, "positionals": []}
     usage = text.partition(" [OPTIONS]")[2].partition("\n")[0].split()
     for title, entries in _SECTION.findall(text.partition("\nExamples:")[0]):

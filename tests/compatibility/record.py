@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 """Writes down what a released program offers, and a state folder that it has written.
 
-usage: tests/compatibility/record.py GRAPEVINE FOLDER
+usage: tests/compatibility/record.py GRAPEVINE COMMIT
 
-GRAPEVINE is the program of the release, FOLDER the reference to write: tests/compatibility/COMMIT.
-tests/system/test_compatibility.py holds every later program against it, so a reference is never
-recorded again once later commits exist. Takes 15 seconds. Real daemons on loopback write the
-state. The reference pages and the client libraries are read from COMMIT.
+GRAPEVINE is the program of that commit. This adds the folder COMMIT with the stored data, and
+replaces the folder `interfaces`. Real daemons on loopback write the state, and the reference pages
+are read from the commit.
 """
 
 import json
@@ -19,7 +18,6 @@ import tempfile
 from typing import Any
 
 import consul_answers
-import library_names
 import rendering
 import stored_state
 import surface
@@ -41,13 +39,11 @@ def without_prose(value: Any) -> Any:
     return value
 
 
-def configured(program: str, folder: pathlib.Path, keys: Json) -> Json:
-    """What the program makes of each file in `inputs`, by name; the files are kept too."""
+def configured(program: str, files: list[pathlib.Path], keys: Json) -> Json:
+    """What the program makes of each file, by name."""
     results: Json = {}
     used: set[str] = set()
-    for source in sorted((surface.HERE / "inputs").glob("*.toml")):
-        file = folder / source.name
-        shutil.copyfile(source, file)
+    for file in files:
         results[file.name] = surface.effective(program, file)
         if "refused" in results[file.name]:
             raise Failed(results[file.name]["refused"])
@@ -81,7 +77,7 @@ def record_state(folder: pathlib.Path, scratch: pathlib.Path) -> Json:
 
 def record_api(agent: Agent, folder: pathlib.Path) -> None:
     openapi = surface.api(agent)
-    if lacking := surface.service_keys_lacking(folder / "services.d", openapi):
+    if lacking := surface.service_keys_lacking(surface.INPUTS / "services.d", openapi):
         raise Failed(f"give inputs/services.d/everything.toml a value of {lacking}")
     write(folder / "openapi.json", without_prose(openapi), 3)
     write(folder / "metrics.json", surface.metrics(agent))
@@ -90,9 +86,9 @@ def record_api(agent: Agent, folder: pathlib.Path) -> None:
           {"requests": requests, "answers": consul_answers.answers(agent, requests)}, 2)
 
 
-def record_renderer(agent: Agent, folder: pathlib.Path, source: pathlib.Path) -> None:
-    keys = rendering.keys((source / rendering.PAGE).read_text())
-    if lacking := set(keys) - rendering.keys_used(folder / "render" / "everything.toml"):
+def record_renderer(agent: Agent, folder: pathlib.Path, commit: str) -> None:
+    keys = rendering.keys(page_of(commit, rendering.PAGE))
+    if lacking := set(keys) - rendering.keys_used(surface.INPUTS / "render/everything.toml"):
         raise Failed(f"give inputs/render/everything.toml a value of {lacking}")
     results = rendering.results(agent)
     if results["refused"]:
@@ -100,22 +96,18 @@ def record_renderer(agent: Agent, folder: pathlib.Path, source: pathlib.Path) ->
     write(folder / "render.json", {"keys": keys, **results}, 2)
 
 
-def record_command_line(program: str, folder: pathlib.Path, source: pathlib.Path) -> None:
+def record_command_line(program: str, folder: pathlib.Path, commit: str,
+                        files: list[pathlib.Path]) -> None:
     commands = surface.commands(program)
     write(folder / "commands.json", commands)
-    keys = surface.configuration((source / surface.CONFIGURATION_PAGE).read_text(),
+    keys = surface.configuration(page_of(commit, surface.CONFIGURATION_PAGE),
                                  commands["agent"]["flags"])
     write(folder / "configuration.json",
-          {"keys": keys, "files": configured(program, folder, keys)}, 2)
+          {"keys": keys, "files": configured(program, files, keys)}, 2)
 
 
-def unpack(commit: str, target: pathlib.Path) -> pathlib.Path:
-    """The reference pages and the libraries as they were released."""
-    target.mkdir()
-    archive = subprocess.run(["git", "archive", commit, "clients", "docs/reference"], check=True,
-                             stdout=subprocess.PIPE, cwd=surface.ROOT).stdout
-    subprocess.run(["tar", "-x", "-C", target], input=archive, check=True)
-    return target
+def page_of(commit: str, path: str) -> str:
+    return subprocess.check_output(["git", "show", f"{commit}:{path}"], cwd=surface.ROOT, text=True)
 
 
 def check_for_local_names(folder: pathlib.Path, scratch: pathlib.Path) -> None:
@@ -131,27 +123,32 @@ def check_for_local_names(folder: pathlib.Path, scratch: pathlib.Path) -> None:
 def main() -> None:
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    program, folder = str(pathlib.Path(sys.argv[1]).resolve()), pathlib.Path(sys.argv[2])
-    if folder.exists():
-        sys.exit(f"{folder} exists: remove it first, if nothing later was held against it")
+    program, commit = str(pathlib.Path(sys.argv[1]).resolve()), sys.argv[2]
+    if (surface.HERE / commit).exists():
+        sys.exit(f"{commit} is recorded already, and stored data is never recorded again")
     daemons.BINARY = program
     with tempfile.TemporaryDirectory(prefix="gv-record-") as name:
         scratch = pathlib.Path(name)
-        source = unpack(folder.name, scratch / "source")
-        expected = record_state(folder, scratch)
-        shutil.copytree(surface.HERE / "inputs" / "render", folder / "render")
-        agent = surface.opened(folder, scratch / "opened")
+        # They reach the checkout only when all is recorded.
+        data, interfaces = scratch / "data", scratch / "interfaces"
+        interfaces.mkdir()
+        expected = record_state(data, scratch)
+        agent = surface.opened(data, scratch / "opened")
+        files = surface.add_inputs(agent.folder)
         try:
             surface.wait_until_settled(agent.start())
-            write(folder / "expected.json", expected | stored_state.shown(agent), 2)
-            record_api(agent, folder)
-            record_renderer(agent, folder, source)
+            write(data / "expected.json", expected | stored_state.shown(agent), 2)
+            write(interfaces / "release.json",
+                  {"commit": commit, "version": agent.ask("GET", "/v1/info").json["version"]})
+            record_api(agent, interfaces)
+            record_renderer(agent, interfaces, commit)
         finally:
             end(agent)
-        record_command_line(program, folder, source)
-        names = library_names.public_names(source / "clients")
-        (folder / "libraries.json").write_text(json.dumps(names, indent=0) + "\n")
-        check_for_local_names(folder, scratch)
+        record_command_line(program, interfaces, commit, files)
+        for folder in (data, interfaces):
+            check_for_local_names(folder, scratch)
+        shutil.copytree(data, surface.HERE / commit)
+        shutil.copytree(interfaces, surface.INTERFACES, dirs_exist_ok=True)
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ def keys_used(file: pathlib.Path) -> set[str]:
 
 
 def without_log(output: str) -> str:
-    """The lines of the log have times, so no correction could quote them."""
+    """The errors, without the lines of the log around them."""
     lines = output.strip().splitlines()
     return "\n".join([line for line in lines if line.startswith("error: ")] or lines)
 

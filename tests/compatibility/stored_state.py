@@ -51,6 +51,7 @@ NOWHERE = "127.0.0.1:0"
 LOCAL_SERVICES = ("services", "service", "origin", "maintenance")
 INSTANCES = ("instances", "missing", "id", "name", "address", "port", "tags", "metadata", "weight",
              "host", "host_id", "labels", "status", "is_available")
+KEY_VERSIONS = ("at_ms", "is_deleted", "type", "value", "is_cut", "writer")
 # Below these fields all others count.
 WHOLE = ("labels", "metadata", "service")
 
@@ -85,7 +86,7 @@ QUESTIONS: dict[str, tuple[str, ...]] = {
 
 def configure(folder: pathlib.Path) -> None:
     """Writes the configuration of the daemon whose state is kept."""
-    shutil.copytree(surface.HERE / "inputs" / "services.d", folder / "services.d")
+    shutil.copytree(surface.INPUTS / "services.d", folder / "services.d")
     (folder / "grapevine.toml").write_text(CONFIGURATION)
     for file in (folder / "services.d").iterdir():
         file.chmod(0o644)  # A script check is refused if others can write the file.
@@ -130,11 +131,13 @@ class Recorder:
         try:
             self.make_overlays(public.strip())
             self.write_map()
+            self.write_flags()
             self.write_records()
             self.register_services()
             self.register_as_with_consul()
             self.make_tokens()
             self.decide_for_all()
+            self.note_history_of_flags()
             self.end_company()
             self.lose_host()
             self.admit_and_evict()
@@ -198,6 +201,30 @@ class Recorder:
         self.wait_for(self.first, "written by the second")
         eventually(lambda: self.call("GET", f"{MAIN}/state/count")["count"] == 42, "a sum",
                    seconds=20)
+
+    def write_flags(self) -> None:
+        """The daemon keeps a history of these keys."""
+        assert self.second is not None
+        for key, body in (("checkout", {"value": "off"}), ("checkout", {"value": "on"}),
+                          ("deleted", {"value": "once"}), ("wiped", {"value": "secret"}),
+                          ("long", {"value": "short"}), ("long", {"value": "x" * 5000}),
+                          ("count", {"add": 2}), ("count", {"add": 3}),
+                          ("set", {"elements_add": ["a"]}), ("set", {"elements_add": ["b"]})):
+            self.put(f"flags/{key}", body)
+        self.call("DELETE", f"{MAIN}/state/flags%2Fdeleted")
+        self.wait_for(self.second, "flags/checkout", "flags/wiped")
+        self.put("flags/checkout", {"value": "half"}, self.second)
+
+    def note_history_of_flags(self) -> None:
+        self.put("flags/wiped", {"value": "after the wipe"})
+        self.expected["key_history"] = {}
+        for key, count in {"checkout": 3, "deleted": 2, "wiped": 1, "long": 2, "count": 2,
+                           "set": 2}.items():
+            path = f"{MAIN}/state/flags%2F{key}/history"
+            versions = only(self.call("GET", path)["versions"], KEY_VERSIONS)
+            if len(versions) != count:
+                raise Failed(f"flags/{key} must have {count} versions: {versions}")
+            self.expected["key_history"][path] = versions
 
     def wait_for(self, agent: Agent, *keys: str) -> None:
         for key in keys:
@@ -298,9 +325,10 @@ class Recorder:
         """Notices, which an operator signs: a roll-out, a wipe, a statement, a new key."""
         self.ok(self.first, "summary", "define", "load", "--operator-key", self.operator,
                 "select sum(record_number('load')) as load from members")
-        self.ok(self.first, "wipe", "state:cache/", "--operator-key", self.operator)
+        for part in ("state:cache/", "state:flags/wiped"):
+            self.ok(self.first, "wipe", part, "--operator-key", self.operator)
         self.ok(self.first, "config", "propose", "retention_age=10m", "--canary", "50%",
-                "--health-interval", "1000", "--operator-key", self.operator)
+                "--health-interval", "1s", "--operator-key", self.operator)
         eventually(lambda: all(
             self.call("GET", f"{MAIN}/config", agent=agent)["stage"] == "everywhere"
             for agent in (self.first, self.second)), "the setting is taken over by both")

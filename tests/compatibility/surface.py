@@ -5,6 +5,7 @@ Importing it lets scripts import the package `tests/harness` and the stand-in of
 
 import concurrent.futures
 import contextlib
+import json
 import pathlib
 import re
 import shutil
@@ -25,8 +26,8 @@ from harness.waiting import eventually
 Json = dict[str, Any]
 
 CONFIGURATION_PAGE = "docs/reference/configuration.md"
-# Where descriptions begin in the help.
-HELP_COLUMN = 30
+INPUTS = HERE / "inputs"
+INTERFACES = HERE / "interfaces"
 JSON_TYPES = {dict: "object", list: "array", str: "string", int: "number", float: "number",
               bool: "boolean", type(None): "null"}
 
@@ -36,10 +37,22 @@ JSON_TYPES = {dict: "object", list: "array", str: "string", int: "number", float
 def opened(reference: pathlib.Path, folder: pathlib.Path) -> Agent:
     """A daemon, not started yet, on a copy of the recorded state and configuration."""
     shutil.copytree(reference, folder, dirs_exist_ok=True)
-    # Git keeps no modes but "executable"; secrets that others can read are refused.
+    _make_private(folder)
+    return Agent(folder=folder, overlay="main")
+
+
+def _make_private(folder: pathlib.Path) -> None:
+    """Git keeps no modes but "executable", and secrets that others can read are refused."""
     for path in (folder, *folder.rglob("*")):
         path.chmod(0o700 if path.is_dir() else 0o600)
-    return Agent(folder=folder, overlay="main")
+
+
+def add_inputs(folder: pathlib.Path) -> list[pathlib.Path]:
+    """Copies a user's files into a daemon's folder, and returns the configurations of daemons."""
+    shutil.copytree(INPUTS / "render", folder / "render")
+    files = [pathlib.Path(shutil.copy(file, folder)) for file in sorted(INPUTS.glob("*.toml"))]
+    _make_private(folder)
+    return files
 
 
 def wait_until_settled(agent: Agent) -> None:
@@ -59,6 +72,11 @@ def wait_until_settled(agent: Agent) -> None:
         return names <= {each["name"] for each in listed}
     eventually(lambda: are_services_listed("main") and are_services_listed("kept"),
                "the services of this host are in the lists", seconds=20)
+
+
+def release() -> Json:
+    """The `version` and the `commit` of the latest release."""
+    return json.loads((INTERFACES / "release.json").read_text())
 
 
 def api(agent: Agent) -> Json:
@@ -102,77 +120,18 @@ def _output(program: str, *arguments: str) -> tuple[int, str, str]:
     return done.returncode, done.stdout, done.stderr
 
 
-def commands(program: str, known: Json | None = None) -> Json:
-    """Every command, as its help describes it. What is `known` from an earlier program and in no
-    help any more counts if it is still accepted: names may be hidden, but not taken away."""
+def commands(program: str) -> Json:
+    """Every command, as its help describes it."""
     found: Json = {}
-    # Since 0.5.0, the plain help leaves out rare commands and flags.
-    words = ["help", "all"] if _output(program, "help", "all")[0] == 0 else ["help"]
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         paths = [""]
         while paths:
-            helps = pool.map(lambda path: _output(program, *words, *path.split()), paths)
+            helps = pool.map(lambda path: _output(program, "help", "all", *path.split()), paths)
             level, paths = paths, []
             for path, (_, text, _) in zip(level, helps):
-                found[path] = parse_help(text)
+                found[path] = help_text.parse(text)
                 paths += [f"{path} {name}".strip() for name in found[path].pop("commands")]
-        for path, command in (known or {}).items():
-            if path not in found and _output(program, *path.split(), "--help")[0] == 0:
-                found[path] = command
-            for flag in command["flags"]:
-                if path in found and flag not in found[path]["flags"] and \
-                        is_flag_accepted(program, path, flag):
-                    found[path]["flags"][flag] = command["flags"][flag]
     return found
-
-
-def is_flag_accepted(program: str, path: str, flag: str) -> bool:
-    """Unknown flags are refused, the first one by name, before anything is done."""
-    nonsense = "--no-such-flag"
-    _, _, err = _output(program, *path.split(), f"{flag}=x", nonsense)
-    return nonsense in err.partition("\n")[0]
-
-
-def parse_help(text: str) -> Json:
-    """Names of commands; flags and positionals with what is said of their values."""
-    if "\n  -h, --help" in text:  # Since 0.4.0.
-        return help_text.parse(text)
-    command: Json = {"commands": [], "flags": {}, "positionals": []}
-    section = ""
-    lines = text.partition("\nExamples:")[0].splitlines()
-    for line, following in zip(lines, [*lines[1:], ""]):
-        if re.fullmatch(r"\S.*:", line):
-            section = line.removesuffix(":")
-        elif section and re.match(r"  \S", line):
-            # Long names have their description on the next line.
-            is_long = following.startswith(" " * HELP_COLUMN)
-            name, _, rest = (line if is_long else line[:HELP_COLUMN]).strip().partition(" ")
-            if section.endswith("commands"):
-                command["commands"].append(name)
-            elif section == "Positionals":
-                command["positionals"].append({"name": name, **parse_value(rest)})
-            elif name.startswith("-"):
-                short, _, long = name.rpartition(",")
-                command["flags"][long] = parse_value(rest)
-                if short:
-                    command["flags"][long]["short"] = short
-    return command
-
-
-def parse_value(text: str) -> Json:
-    """`SECONDS:FLOAT in [0.1 - 3600]=10` and `STATUS:{alive,dead} REQUIRED`."""
-    # What else follows is about other flags.
-    text = re.split(r" ?(?:Excludes|Needs): ", text)[0]
-    value: Json = {}
-    if word := re.split(r"[:= ]", text.removeprefix("REQUIRED"))[0]:
-        value["value"] = word
-    if text.endswith("REQUIRED"):
-        value["is_required"] = True
-    if choices := re.search(r"\{(.*?)\}", text):
-        value["choices"] = choices[1].split(",")
-    if limits := re.search(r"in \[(\S+) - (\S+)\]", text):
-        value["range"] = [float(limits[1]), float(limits[2])]
-    return value
 
 
 # -- The configuration --

@@ -1,26 +1,24 @@
-"""Everything that a release offered, with the program of today: tests/compatibility/README.md.
+"""Today's program against the recordings of releases: tests/compatibility/README.md.
 
-A copy of each recorded state folder is opened, and what is there is compared with what the release
-showed. The APIs, the commands, the metrics, the configuration, the model of templates and the
-client libraries may have more than then, not less.
+A copy of each release's state folder must show what the release showed. The APIs, the commands, the
+metrics, the configuration and the model of templates may have more than in the latest release, and
+less only with an upgrade step.
 """
 
 import copy
 import functools
 import json
 import pathlib
-import shutil
 import tempfile
 import time
-import tomllib
 import unittest
 
 import pytest
 
 import consul_answers
 import differences as compare
-import library_names
 import rendering
+import stored_state
 import surface
 from client import Client
 from harness import clocks
@@ -30,62 +28,52 @@ from station import Address
 
 pytestmark = pytest.mark.scenario
 
-COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
-
-# pylint: disable=wrong-import-position
-
-RELEASES = sorted(path.parent for path in COMPATIBILITY.glob("*/expected.json"))
-CORRECTIONS = tomllib.loads((COMPATIBILITY / "corrections.toml").read_text()).get("correction", [])
+RELEASES = sorted(path.parent for path in surface.HERE.glob("*/expected.json"))
+LATEST = surface.HERE / surface.release()["commit"]
 
 WHAT_TO_DO = """
-Bring back what is gone; a better name can stand beside it. If the release was in error and nobody
-can have depended on this, say so in tests/compatibility/corrections.toml:
-
-[[correction]]
-release = "{release}"
-difference = {difference}
-reason = "..."
-
-replay: GRAPEVINE_BINARY={binary} pytest-3 tests/system/test_compatibility.py"""
+Bring it back. If the break is intended, add a step below "### Upgrade steps" of the coming version
+in CHANGELOG.md, with the name in backticks. Follow that step in tests/compatibility/inputs."""
 
 
-def read(release, name):
-    return json.loads((release / name).read_text())
+def read(folder, name):
+    return json.loads((folder / name).read_text())
 
 
-def difference_texts(release, agent):
-    """All that this program lacks of the release, each once."""
-    keys = read(release, "configuration.json")
-    known = read(release, "commands.json")
-    commands = surface.commands(BINARY, known)
+def recorded(name):
+    return read(surface.INTERFACES, name)
+
+
+def texts(differences):
+    return [each.text for each in differences]
+
+
+def stored_differences(old, new):
+    return compare.value_differences(old, new, compare.Place("GET", "GET"))
+
+
+def interface_differences(agent):
+    """All that this program lacks of the latest release."""
+    files = {file.name: file for file in surface.add_inputs(agent.folder)}
+    keys, consul = recorded("configuration.json"), recorded("consul.json")
+    commands = surface.commands(BINARY)
     page = (surface.ROOT / surface.CONFIGURATION_PAGE).read_text()
-    texts = [
-        *compare.api_differences(read(release, "openapi.json"), surface.api(agent)),
-        *compare.command_differences(known, commands),
-        *compare.metric_differences(read(release, "metrics.json"), surface.metrics(agent)),
-        *compare.key_differences(keys["keys"],
-                                 surface.configuration(page, commands["agent"]["flags"]))]
+    yield from compare.api_differences(recorded("openapi.json"), surface.api(agent))
+    yield from compare.command_differences(recorded("commands.json"), commands)
+    yield from compare.metric_differences(recorded("metrics.json"), surface.metrics(agent))
+    yield from compare.key_differences(keys["keys"],
+                                       surface.configuration(page, commands["agent"]["flags"]))
     for name, before in keys["files"].items():
-        # The copy, whose modes do not depend on the umask of the checkout.
-        now = surface.effective(BINARY, agent.folder / name)
-        texts += compare.file_differences(name, before, now)
-    # The first release had none of these.
-    if (release / "consul.json").exists():
-        consul = read(release, "consul.json")
-        texts += compare.consul_differences(consul["answers"],
-                                            consul_answers.answers(agent, consul["requests"]))
-    if (release / "render.json").exists():
-        render_keys = rendering.keys((surface.ROOT / rendering.PAGE).read_text())
-        texts += compare.render_differences(read(release, "render.json"),
-                                            {"keys": render_keys, **rendering.results(agent)})
-    if (release / "libraries.json").exists():
-        texts += compare.library_differences(read(release, "libraries.json"),
-                                             library_names.public_names(surface.ROOT / "clients"))
-    return list(dict.fromkeys(texts))
+        yield from compare.file_differences(name, before, surface.effective(BINARY, files[name]))
+    yield from compare.consul_differences(consul["answers"],
+                                          consul_answers.answers(agent, consul["requests"]))
+    render_keys = rendering.keys((surface.ROOT / rendering.PAGE).read_text())
+    yield from compare.render_differences(recorded("render.json"),
+                                          {"keys": render_keys, **rendering.results(agent)})
 
 
-class OfRelease:
-    """What holds for one release, which `release` names; below is a test case for each."""
+class OnRecordedState:
+    """A daemon on a copy of the state folder that `release` names."""
 
     release = pathlib.Path()
 
@@ -110,19 +98,29 @@ class OfRelease:
         # Within one boot, the age of a row is measured by the uptime.
         cls.agent = cls.started(boot="another")
         surface.wait_until_settled(cls.agent)
-        cls.corrections = [entry for entry in CORRECTIONS if entry["release"] == cls.release.name]
 
-    @classmethod
-    @functools.cache
-    def differences(cls):
-        return difference_texts(cls.release, cls.agent)
+
+class Interfaces(OnRecordedState, unittest.TestCase):
+    release = LATEST
+
+    def test_nothing_is_gone_without_an_upgrade_step(self):
+        lacking = compare.unannounced(dict.fromkeys(interface_differences(self.agent)),
+                                      (surface.ROOT / "CHANGELOG.md").read_text(),
+                                      surface.release()["version"])
+        lines = [f"{text} (`{name}`)" if name else text for name, text in lacking]
+        if lines:
+            self.fail("\n  ".join(["the latest release offered more:", *lines]) + WHAT_TO_DO)
+
+
+class StoredData(OnRecordedState):
+    """Below is a test case for each release."""
 
     def test_the_state_folder_holds_what_it_held(self):
         lacking = []
         for path, answer in self.expected["answers"].items():
             now = self.agent.ask("GET", path)
-            lacking += compare.value_differences(
-                answer, now.json if now.status == 200 else now.text, f"GET {path}")
+            lacking += texts(stored_differences(
+                {path: answer}, {path: now.json if now.status == 200 else now.text}))
         if lacking:
             self.fail("\n  ".join(["what the release had stored is lost or changed:", *lacking]))
         for path in self.expected["absent"]:
@@ -137,7 +135,10 @@ class OfRelease:
     def test_the_history_is_kept(self):
         history = self.agent.ask_overlay("GET", "/history?kind=member").json
         kept = self.expected.get("history", [])
-        self.assertEqual(list(compare.value_differences(kept, history["entries"], "history")), [])
+        self.assertEqual(texts(stored_differences(kept, history["entries"])), [])
+        for path, versions in self.expected.get("key_history", {}).items():
+            now = self.agent.ask("GET", path).json["versions"]
+            self.assertEqual(stored_state.only(now, stored_state.KEY_VERSIONS), versions, path)
         self.assertNotIn("damaged", self.agent.log())
 
     def test_the_drain_of_a_deregistered_instance_lasts(self):
@@ -163,7 +164,7 @@ class OfRelease:
 
     def test_an_old_client_is_still_subscribed(self):
         old = self.expected["old_client"]
-        # Since 0.3.0 a reboot ends the subscriptions.
+        # A reboot ends the subscriptions that were stored with a boot id.
         agent = self.started(self.expected["boot"]) if "boot" in self.expected else self.agent
         with Client(Address(*agent.bound(old["overlay"])), old["symmetric_key"], old["name"],
                     secret=old["secret"]) as client:
@@ -173,25 +174,10 @@ class OfRelease:
             self.assertTrue(client.wait(lambda: client.messages(old["event_type"]), 5),
                             "it gets what it subscribed to when the release ran")
 
-    def test_nothing_that_was_offered_is_gone(self):
-        corrected = [entry["difference"] for entry in self.corrections]
-        lacking = [text for text in self.differences() if text not in corrected]
-        if lacking:
-            self.fail("\n  ".join([f"{self.release.name} offered what this program does not:",
-                                   *lacking]) + "\n" +
-                      WHAT_TO_DO.format(release=self.release.name, binary=BINARY,
-                                        difference=json.dumps(lacking[0], ensure_ascii=False)))
-
-    def test_each_correction_names_a_difference_and_a_reason(self):
-        for entry in self.corrections:
-            self.assertTrue(entry["reason"].strip(), f"the reason is missing: {entry}")
-            self.assertIn(entry["difference"], self.differences(),
-                          "this is no difference any more: delete it from corrections.toml")
-
 
 for folder_of_release in RELEASES:
     name_of_case = f"Release_{folder_of_release.name}"
-    globals()[name_of_case] = type(name_of_case, (OfRelease, unittest.TestCase),
+    globals()[name_of_case] = type(name_of_case, (StoredData, unittest.TestCase),
                                    {"release": folder_of_release})
 
 
@@ -210,81 +196,87 @@ def changed(document, path, value=None):
 class Comparison(unittest.TestCase):
     """It finds what it is there for: a later program is made by taking something from a release."""
 
-    RELEASE = COMPATIBILITY / "eab10b4"
-    WITH_SERVICES = COMPATIBILITY / "3e04c9e"
-
-    def test_there_is_something_to_compare_with(self):
-        names = [release.name for release in RELEASES]
+    def test_the_state_folder_of_each_release_is_there(self):
         self.assertLessEqual({"eab10b4", "3e04c9e", "8ca5e595", "f5f77582", "144d9d72", "b5d7f553",
-                              "4fff0c88"}, set(names))
-        for entry in CORRECTIONS:
-            self.assertIn(entry["release"], names, "corrections.toml names no such release")
+                              "4fff0c88", "22373ca7"}, {release.name for release in RELEASES})
 
-    def expect(self, find, reference, path, value, text):
+    def expect(self, find, reference, path, value, name, text):
         self.assertEqual(list(find(reference, reference)), [], "equal is equal")
-        self.assertEqual(list(find(reference, changed(reference, path, value))), [text])
+        self.assertEqual(list(find(reference, changed(reference, path, value))), [(name, text)])
+
+    def test_only_an_upgrade_step_of_a_later_version_excuses_a_difference(self):
+        changelog = "\n".join((
+            "# Changelog", "## 2.0", "### Features", "* `feature`", "### Upgrade steps",
+            "* Replace `join --wait-for` and `http.bind`, but not plain.", "### Fixes", "* `fix`",
+            "## 1.0", "### Upgrade steps", "* `past`"))
+        excused = [compare.Difference(name, "") for name in ("join", "--wait-for", "bind")]
+        others = [compare.Difference(name, "")
+                  for name in ("--wait", "for", "plain", "feature", "fix", "past", None)]
+        self.assertEqual(compare.unannounced(excused + others, changelog, "1.0"), others)
+        with self.assertRaisesRegex(ValueError, "no heading '## 0.9'"):
+            compare.unannounced(others, changelog, "0.9")
 
     def test_of_the_api(self):
-        api = read(self.RELEASE, "openapi.json")
+        api = recorded("openapi.json")
         schemas = ("components", "schemas")
         members = ("paths", "/v1/overlays/{overlay}/members", "get")
         status = (*schemas, "Member", "properties", "status")
         events = ("paths", "/v1/overlays/{overlay}/events", "post")
-        for path, value, text in (
-                (("paths", "/v1/info"), None, "GET /v1/info: the route is gone"),
-                (members, None, "GET /v1/overlays/{overlay}/members: the route is gone"),
-                ((*members, "x-scope"), "admin",
-                 "GET /v1/overlays/{overlay}/members: needs the scope admin, was read"),
-                ((*members, "parameters"), api["paths"][members[1]]["get"]["parameters"][:-1],
-                 "GET /v1/overlays/{overlay}/members: the query parameter sort is gone"),
-                ((*events, "requestBody", "content", "application/octet-stream"), None,
+        listing = "GET /v1/overlays/{overlay}/members"
+        unsorted = [each for each in api["paths"][members[1]]["get"]["parameters"]
+                    if each["name"] != "sort"]
+        nameless = set(api["components"]["schemas"]["Member"]["required"]) - {"name"}
+        for path, value, name, text in (
+                (("paths", "/v1/info"), None, "info", "GET /v1/info: the route is gone"),
+                (members, None, "members", f"{listing}: the route is gone"),
+                ((*members, "x-scope"), "admin", "members",
+                 f"{listing}: needs the scope admin, was read"),
+                ((*members, "parameters"), unsorted, "sort",
+                 f"{listing}: the query parameter sort is gone"),
+                ((*events, "requestBody", "content", "application/octet-stream"), None, "events",
                  "POST /v1/overlays/{overlay}/events: takes no application/octet-stream any more"),
-                ((*events, "responses", "202"), None,
+                ((*events, "responses", "202"), None, "events",
                  "POST /v1/overlays/{overlay}/events: the status 202 is gone"),
-                ((*schemas, "Member", "properties", "rtt_us"), None,
+                ((*schemas, "Member", "properties", "rtt_us"), None, "rtt_us",
                  "Member in answers: the field rtt_us is gone"),
-                ((*schemas, "Member", "required"), ["id"],
-                 None),
-                ((*status, "enum"), ["alive", "suspect", "dead"],
-                 "Member in answers: status: the value 'left' is gone"),
-                ((*status, "type"), "integer",
+                ((*schemas, "Member", "required"), nameless, "name",
+                 "Member in answers: name: may be absent now"),
+                ((*status, "enum"), ["alive", "suspect", "dead"], "left",
+                 "Member in answers: status: the value left is gone"),
+                ((*status, "type"), "integer", "status",
                  "Member in answers: status: the type was string, now integer"),
-                ((*schemas, "EventBody", "required"), ["topic", "payload"],
-                 "EventBody in requests: the field payload is required now"),
-                ((*schemas, "EventBody", "properties", "topic", "maxLength"), 64,
+                ((*schemas, "EventBody", "required"), ["topic", "payload"], "payload",
+                 "EventBody in requests: payload: is required now"),
+                ((*schemas, "EventBody", "properties", "topic", "maxLength"), 64, "topic",
                  "EventBody in requests: topic: maxLength is 64, was 128"),
-                ((*schemas, "SocketRequest", "properties", "cursor"), None,
+                ((*schemas, "SocketRequest", "properties", "cursor"), None, "cursor",
                  "SocketRequest in requests: the field cursor is gone"),
-                ((*schemas, "EventItem", "properties", "payload"), None,
+                ((*schemas, "EventItem", "properties", "payload"), None, "payload",
                  "EventItem in answers: the field payload is gone")):
             with self.subTest(path=path):
-                if text is None:
-                    found = compare.api_differences(api, changed(api, path, value))
-                    self.assertIn("Member in answers: the field name may be absent now", found)
-                else:
-                    self.expect(compare.api_differences, api, path, value, text)
+                self.expect(compare.api_differences, api, path, value, name, text)
 
     def test_of_commands(self):
-        commands = read(self.RELEASE, "commands.json")
-        for path, value, text in (
-                (("rtt",), None, "grapevine rtt: the command is gone"),
-                (("members", "flags", "--watch"), None,
+        commands = recorded("commands.json")
+        for path, value, name, text in (
+                (("rtt",), None, "rtt", "grapevine rtt: the command is gone"),
+                (("members", "flags", "--watch"), None, "--watch",
                  "grapevine members: the flag --watch is gone"),
-                (("members", "flags", "--watch"), {},
-                 "grapevine members: -w does not stand for --watch any more"),
-                (("members", "flags", "--label"), {},
-                 "grapevine members: --label takes no value now"),
-                (("members", "flags", "--new"), {"is_required": True},
-                 "grapevine members: the new flag --new is required"),
-                (("completion", "positionals", 0, "choices"), ["bash", "zsh"],
-                 "grapevine completion: shell does not take fish any more"),
-                (("info", "positionals"), [{"name": "part", "is_required": True}],
+                (("members", "flags", "--watch"), {}, "-w",
+                 "grapevine members: -w: does not stand for --watch any more"),
+                (("members", "flags", "--label"), {}, "--label",
+                 "grapevine members: --label: takes no value now"),
+                (("members", "flags", "--new"), {"is_required": True}, "--new",
+                 "grapevine members: --new: is new and required"),
+                (("completion", "positionals", 0, "choices"), ["bash", "zsh"], "fish",
+                 "grapevine completion: shell: the value fish is gone"),
+                (("info", "positionals"), [{"name": "part", "is_required": True}], "info",
                  "grapevine info: needs part now")):
             with self.subTest(path=path):
-                self.expect(compare.command_differences, commands, path, value, text)
+                self.expect(compare.command_differences, commands, path, value, name, text)
 
     def test_of_metrics(self):
-        metrics = read(self.RELEASE, "metrics.json")
+        metrics = recorded("metrics.json")
         for path, value, text in (
                 (("grapevine_ready",), None, "grapevine_ready: the metric is gone"),
                 (("grapevine_members", "type"), "counter",
@@ -292,124 +284,81 @@ class Comparison(unittest.TestCase):
                 (("grapevine_members", "labels"), ["overlay"],
                  "grapevine_members: the label status is gone")):
             with self.subTest(path=path):
-                self.expect(compare.metric_differences, metrics, path, value, text)
+                self.expect(compare.metric_differences, metrics, path, value, path[0], text)
 
     def test_of_the_configuration(self):
-        configuration = read(self.RELEASE, "configuration.json")
-        for path, value, text in (
-                (("http.bind",), None, "http.bind: the key is gone"),
-                (("workers", "default"), ["2"], "workers: its default was ['1'], now ['2']"),
-                (("workers", "range"), [1, 8], "workers takes 1 to 8 now, was 1 to 64"),
-                (("log.level", "choices"), ["debug", "info", "warn", "error"],
-                 "log.level does not take off any more")):
+        configuration = recorded("configuration.json")
+        for path, value, name, text in (
+                (("http.bind",), None, "bind", "http.bind: the key is gone"),
+                (("workers", "default"), ["2"], "workers",
+                 "workers: its default was ['1'], now ['2']"),
+                (("workers", "range"), [1, 8], "workers", "workers: takes 1 to 8 now, was 1 to 64"),
+                (("log.level", "choices"), ["debug", "info", "warn", "error"], "off",
+                 "log.level: the value off is gone")):
             with self.subTest(path=path):
-                self.expect(compare.key_differences, configuration["keys"], path, value, text)
-        for path, value, text in (
-                (("overlay", "lan", "retention_age"), "1m",
+                self.expect(compare.key_differences, configuration["keys"], path, value, name, text)
+        for path, value, name, text in (
+                (("overlay", "lan", "retention_age"), "1m", "retention_age",
                  "minimal.toml: overlay: lan: retention_age: was '5m', now '1m'"),
-                (("refused",), "why", "minimal.toml: this file is refused now: why")):
+                (("refused",), "why", None, "minimal.toml: this file is refused now: why")):
             self.expect(functools.partial(compare.file_differences, "minimal.toml"),
-                        configuration["files"]["minimal.toml"], path, value, text)
+                        configuration["files"]["minimal.toml"], path, value, name, text)
 
     def test_of_stored_data(self):
-        answers = read(self.RELEASE, "expected.json")["answers"]
+        answers = read(LATEST, "expected.json")["answers"]
         entries = ("/v1/overlays/main/state?limit=1000", "entries")
         color = next(index for index, entry in enumerate(answers[entries[0]]["entries"])
                      if entry["key"] == "color")
-        self.expect(functools.partial(compare.value_differences, place="GET"), answers,
-                    (*entries, color, "value"), "red",
+        self.expect(stored_differences, answers, (*entries, color, "value"), "red", "value",
                     f"GET: {entries[0]}: entries: key 'color': value: was 'green', now 'red'")
 
     def test_of_stored_services(self):
         path = "/v1/overlays/main/local-services"
-        answer = read(self.WITH_SERVICES, "expected.json")["answers"][path]
+        answer = read(LATEST, "expected.json")["answers"][path]
         at = {each["service"]["id"]: index for index, each in enumerate(answer["services"])}
         for name, field, value, text in (
-                ("drained", ("maintenance",), None, "maintenance is gone, was 'new disk'"),
+                ("drained", ("maintenance",), None, "maintenance: is gone, was 'new disk'"),
                 ("db-1", ("origin",), "api", "origin: was 'file', now 'api'"),
                 ("checked", ("service", "checks", 1, "fall"), 3,
                  "service: checks: name 'port': fall: was 4, now 3")):
             with self.subTest(name=name):
-                self.expect(functools.partial(compare.value_differences, place="GET"), answer,
-                            ("services", at[name], *field), value,
-                            f"GET: services: service {name!r}: {text}")
+                self.expect(stored_differences, answer, ("services", at[name], *field), value,
+                            field[-1], f"GET: services: service {name!r}: {text}")
 
     def test_of_consuls_api(self):
-        answers = read(self.WITH_SERVICES, "consul.json")["answers"]
+        answers = recorded("consul.json")["answers"]
         request = "GET health/service/web"
-        for path, value, text in (
-                (("status",), 501, "the status was 200, now 501"),
-                (("headers", 0), None, "the header x-consul-index is gone"),
-                (("fields", "$[].Service.Weights"), None, "$[].Service.Weights is gone"),
-                (("fields", "$[].Service.Tags"), ["array", "null"],
-                 "the type of $[].Service.Tags was array, now array or null")):
+        for path, value, name, text in (
+                (("status",), 501, "health/service/web", "the status was 200, now 501"),
+                (("headers", 0), None, "x-consul-index", "the header x-consul-index is gone"),
+                (("fields", "$[].Service.Weights"), None, "Weights",
+                 "$[].Service.Weights: is gone"),
+                (("fields", "$[].Service.Tags"), ["array", "null"], "Tags",
+                 "$[].Service.Tags: the type was array, now array or null")):
             with self.subTest(path=path):
-                self.expect(compare.consul_differences, answers, (request, *path), value,
+                self.expect(compare.consul_differences, answers, (request, *path), value, name,
                             f"Consul's {request}: {text}")
 
     def test_of_the_renderer(self):
-        render = read(self.WITH_SERVICES, "render.json")
-        for path, value, text in (
-                (("keys", "group.splay"), None,
-                 "render: group.splay is gone, was {'default': '0s'}"),
-                (("keys", "group.interval", "default"), "9s",
-                 "render: group.interval: default: was '5s', now '9s'"),
-                (("refused", "model.toml"), "why",
+        render = recorded("render.json")
+        for path, value, name, text in (
+                (("keys", "group.splay"), None, "splay", "render: group.splay: the key is gone"),
+                (("keys", "group.interval", "default"), "9s", "interval",
+                 "render: group.interval: was '5s', now '9s'"),
+                (("refused", "model.toml"), "why", None,
                  "render/model.toml: this file is refused now: why"),
-                (("model", "$.instances[].endpoint"), None,
-                 "the model of templates: $.instances[].endpoint is gone"),
-                (("files", "text.txt"), "",
-                 f"render/model.toml: text.txt: was {render['files']['text.txt']!r}, now ''")):
+                (("model", "$.instances[].endpoint"), None, "endpoint",
+                 "the model of templates: $.instances[].endpoint: is gone"),
+                (("files", "text.txt"), "", "text",
+                 f"render/text.txt: was {render['files']['text.txt']!r}, now ''")):
             with self.subTest(path=path):
-                self.expect(compare.render_differences, render, path, value, text)
-
-    def test_of_the_libraries(self):
-        """A copy of the sources gets an incompatible change in each language, and optional ones."""
-        clients = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gv-system-")))
-        shutil.copytree(surface.ROOT / "clients", clients, dirs_exist_ok=True,
-                        ignore=shutil.ignore_patterns("node_modules", "dist", "target", ".*",
-                                                      "__pycache__"))
-        before = library_names.public_names(clients)
-        for name, old, new in (
-                ("python/grapevine/testing.py", "def kill(self,", "def kill(self, how,"),
-                ("python/grapevine/_client.py", "def members(self", "def members(self, more=0"),
-                ("typescript/src/testing.ts", "kill(index", "kill(how: string, index"),
-                ("typescript/src/client.ts", "async members(", "async members(more?: number"),
-                ("typescript/src/socket_io.ts", "const unknown", "const renamed"),
-                ("go/grapevinetest/group.go", ") Kill(", ") kill("),
-                ("go/values.go", "type Gap struct {", "type Gap struct {\n\tMore int"),
-                ("java/src/main/java/grapevine/Health.java", "WARNING,", "MORE,"),
-                ("java/src/main/java/grapevine/Item.java", "long last", "long last, int more"),
-                ("cpp/include/grapevine/client.hpp", "ready()", "ready(int more)"),
-                ("cpp/include/grapevine/client.hpp", "members()", "members(int more = 0)"),
-                ("csharp/src/Values.cs", "public long Last", "internal long Last"),
-                ("erlang/grapevine/src/grapevine.erl", "owner/2", "owner/3"),
-                ("ruby/lib/grapevine/values.rb", ":first, :last", ":first, :more"),
-                ("rust/src/error.rs", "pub cure", "pub(crate) cure"),
-                ("scala/src/main/scala/grapevine/scaladsl/Parts.scala", "def cursor",
-                 "private def cursor")):
-            text = (clients / name).read_text()
-            self.assertIn(old, text, name)
-            (clients / name).write_text(text.replace(old, new))
-        self.assertEqual(
-            list(compare.library_differences(before, library_names.public_names(clients))),
-            ["clients/python: grapevine.testing.Group.kill(index): this is gone",
-             "clients/typescript: testing.Group.kill(_): this is gone",
-             "clients/go: grapevinetest.Group.Kill(int): this is gone",
-             "clients/java: grapevine.Health.WARNING: this is gone",
-             "clients/cpp: Client::ready/0: this is gone",
-             "clients/csharp: Gap.Last: this is gone",
-             "clients/erlang: grapevine:owner/2: this is gone",
-             "clients/ruby: Gap.last: this is gone",
-             "clients/ruby: PublishFailure.last: this is gone",
-             "clients/rust: Refusal::cure: this is gone",
-             "clients/scala: Subscription.cursor: this is gone"])
+                self.expect(compare.render_differences, render, path, value, name, text)
 
     def test_of_additions_nothing_is_reported(self):
-        api = read(self.RELEASE, "openapi.json")
+        api = recorded("openapi.json")
         later = changed(api, ("paths", "/v2/new"), {"get": api["paths"]["/v1/info"]["get"]})
         later = changed(later, ("components", "schemas", "Member", "properties", "new"), {})
         self.assertEqual(list(compare.api_differences(api, later)), [])
-        self.assertEqual(list(compare.value_differences({"a": [1]}, {"a": [2, 1], "b": 1}, "")), [])
+        self.assertEqual(list(stored_differences({"a": [1]}, {"a": [2, 1], "b": 1})), [])
         old, new = surface.fields([{"a": 1}]), surface.fields([{"a": 2, "b": None}])
-        self.assertEqual(list(compare.field_differences("", old, new)), [])
+        self.assertEqual(list(compare.field_differences(compare.Place("", ""), old, new)), [])
