@@ -83,6 +83,9 @@ struct ServiceRow {
     std::shared_ptr<const ConsulListing> consul{};  ///< Null for a native registration.
     Fallback fallback = Fallback::none;
     bool is_unconfirmed = false;  ///< See Evidence::Report.
+    /// Its host is up, and has explained its status as failing or flapping. A change raises no
+    /// index: see `failing_changes`.
+    bool is_failing = false;
     /// With a fallback: the same as an available instance, because clients use no others.
     std::shared_ptr<const ServiceRow> stand_in{};
     mutable std::array<std::string, 4> texts{};

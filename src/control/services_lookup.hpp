@@ -59,6 +59,16 @@ struct AddressOwners {
             "overlay"};
 }
 
+/// The name under which `Services::on_change` reports a new `ServiceRow::is_failing` of a service.
+/// Who waits under this name or the next does not count as a reader. No service has such a name.
+[[nodiscard]] inline std::string failing_changes(const std::string& service) {
+    return "/failing/" + service;
+}
+/// The name under which `Services::on_change` reports a new `ServiceLookup::is_service`.
+[[nodiscard]] inline std::string existence_changes(const std::string& service) {
+    return "/existence/" + service;
+}
+
 /// Answers from memory, on the thread of the API. `Services::on_change` without a name reports
 /// every change of an answer. With or without one, it reports changes of `is_settled`,
 /// `is_partial` and `obstacle`.
@@ -75,6 +85,9 @@ public:
     /// The lists are settled, and they are complete or this service is available on this host. A
     /// host that only takes itself for the first one knows the services that it has had.
     [[nodiscard]] virtual bool knows(const std::string& name) const = 0;
+    /// A service of this name, in any case of its letters, has an instance in any state or is
+    /// expected. False proves nothing unless this host `knows` the name.
+    [[nodiscard]] virtual bool is_service(const std::string& name) const = 0;
     /// This host asks instances of the service themselves, so it may know better than the list.
     [[nodiscard]] virtual bool is_probing(const std::string& name) const = 0;
     /// Why the lists will not settle: the overlay was left, or could not be started.

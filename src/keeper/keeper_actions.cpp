@@ -107,7 +107,16 @@ void Keeper::perform(service::Registry::Action action) {
             [&](const Follower::Turned&) { waiting_.wake_all(); },
             [&](Catalogue::Changed& changed) { report("changed", changed.instance); },
             [&](Catalogue::Removed& removed) { report("removed", removed.instance); },
-            [&](const Catalogue::Woken& woken) { waiting_.wake(woken.name); },
+            [&](const Catalogue::Woken& woken) {
+                waiting_.wake(woken.name);
+                waiting_.wake(control::existence_changes(woken.name));
+            },
+            [&](const Catalogue::FailingChanged& changed) {
+                waiting_.wake(control::failing_changes(changed.name));
+            },
+            [&](const Catalogue::ExpectationChanged& changed) {
+                waiting_.wake(control::existence_changes(changed.name));
+            },
             [&](service::Selector::WatchPaths& wanted) {
                 driver_.watch_paths(std::move(wanted.hosts));
             },

@@ -20,6 +20,9 @@ public:
     [[nodiscard]] bool is_settled() const override { return registry_.follower().is_settled(); }
     [[nodiscard]] bool is_partial() const override { return registry_.follower().is_partial(); }
     [[nodiscard]] bool knows(const std::string& name) const override;
+    [[nodiscard]] bool is_service(const std::string& name) const override {
+        return catalogue().is_service(name);
+    }
     [[nodiscard]] bool is_probing(const std::string& name) const override {
         return registry_.selector().is_probing(name);
     }

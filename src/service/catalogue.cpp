@@ -68,9 +68,30 @@ void Catalogue::take_expectation(const Entry& entry) {
     const std::string& name = entry.name.id;
     unloaded_.erase(name);
     touched_.insert(kNobody);
+    const auto is_expected = [&] {
+        return expected_.contains(name) && expected_.at(name).retired_ms == 0;
+    };
+    const bool was_expected = is_expected();
     expected_.erase(name);
-    if (!entry.content || name.empty()) return;
-    if (const auto service = decode_expected(*entry.content)) expected_.emplace(name, *service);
+    if (entry.content && !name.empty()) {
+        if (const auto service = decode_expected(*entry.content)) expected_.emplace(name, *service);
+    }
+    if (is_expected() == was_expected) return;
+    if (was_expected) {
+        lower_expected_.erase(lower_expected_.find(to_lower(name)));
+    } else {
+        lower_expected_.insert(to_lower(name));
+    }
+    outbox_.push(ExpectationChanged{name});
+}
+
+bool Catalogue::is_service(const std::string& name) const {
+    const std::string lower = to_lower(name);
+    const auto is_meant = [&](const std::string& each) {
+        return to_lower(each) == lower && lists_.has_listed(each);
+    };
+    return lower_expected_.contains(lower) ||
+           std::ranges::any_of(names_like(control::dns_label(name)), is_meant);
 }
 
 void Catalogue::take_entry(Instant now, const Entry& entry) {
@@ -208,6 +229,7 @@ void Catalogue::remove(Instant now, HostRecords::iterator host, const std::strin
     std::vector<InstancePlace> checkers =
         instance.external.empty() ? std::vector<InstancePlace>() : lists_.checkers_of(instance);
     std::erase(checkers, InstancePlace(host->first, id));
+    instance.vote = {};
     merge(now, checkers, &instance);
     if (!instance.is_hidden) {
         outbox_.push(Removed{lists_.view_of(host->first, host->second, id, instance, now)});
@@ -467,7 +489,8 @@ void Catalogue::derive(Instant now, HostRecords::iterator host, const std::strin
     const Status published = host->second.statuses.status_of(instance.number);
     if (!instance.external.empty()) {
         const VisibleHost& visible = host->second.visible;
-        const Vote vote{published, visible.is_up, visible.status == control::MemberStatus::alive};
+        const Vote vote{published, visible.is_up, visible.status == control::MemberStatus::alive,
+                        host->second.reports_failing(id)};
         const bool is_same = std::exchange(instance.vote, vote) == vote && !is_changed;
         // Every host can be a checker, and each audit derives all of them.
         if (is_same && instance.is_hidden) return;
@@ -505,6 +528,7 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
         instance.fallback != fallback || instance.is_unconfirmed != is_unconfirmed;
     instance.fallback = fallback;
     instance.is_unconfirmed = is_unconfirmed;
+    derive_failing(facts, id, instance, status);
     if (instance.index != 0 && is_like(instance.standing)) {
         lists_.count(facts, instance);
         if (!is_changed && has_other_fallback) renew(instance);
@@ -524,6 +548,23 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
     instance.index = wake(*instance.name);
     saved_.note_change(host->first);
     if (is_settled_) outbox_.push(Changed{lists_.view_of(host->first, facts, id, instance, now)});
+}
+
+void Catalogue::derive_failing(const HostRecord& host, const std::string& id,
+                               InstanceRecord& instance, Status status) {
+    const auto finds_failing = [&](const InstancePlace& checker) {
+        const Vote& vote =
+            table_.records().at(checker.first).instances.find(checker.second)->second.vote;
+        return vote.is_failing && vote.status == status;
+    };
+    const bool is_failing =
+        !is_available(status) &&
+        (instance.external.empty()
+             ? host.reports_failing(id)
+             : std::ranges::any_of(lists_.checkers_of(instance), finds_failing));
+    if (std::exchange(instance.is_failing, is_failing) == is_failing) return;
+    lists_.drop_row(instance);
+    outbox_.push(FailingChanged{*instance.name});
 }
 
 void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,

@@ -81,11 +81,20 @@ public:
     struct Woken {
         std::string name;
     };
+    /// An instance of this name has a new control::ServiceRow::is_failing.
+    struct FailingChanged {
+        std::string name;
+    };
+    /// A service has begun or ceased to be expected.
+    struct ExpectationChanged {
+        std::string name;
+    };
     /// Let the members forget this one.
     struct Retired {
         MemberId host;
     };
-    using Action = std::variant<Changed, Removed, Woken, Retired>;
+    using Action =
+        std::variant<Changed, Removed, Woken, FailingChanged, ExpectationChanged, Retired>;
 
     /// An entry of the shared map. One that is malformed counts as absent.
     struct Entry {
@@ -159,6 +168,8 @@ public:
     }
 
     [[nodiscard]] const ExpectedServices& expected() const { return expected_; }
+    /// See control::ServiceLookup.
+    [[nodiscard]] bool is_service(const std::string& name) const;
     [[nodiscard]] const HostTable& host_table() const { return table_; }
     [[nodiscard]] const ServiceLists& lists() const { return lists_; }
 
@@ -196,6 +207,8 @@ private:
                 InstanceRecord& instance, bool is_changed);
     void stand(Instant now, HostRecords::iterator host, const std::string& id,
                InstanceRecord& instance, Status status, bool is_changed);
+    void derive_failing(const HostRecord& host, const std::string& id, InstanceRecord& instance,
+                        Status status);
     /// Of a host that is not there. Notes that it is off if its address is taken and that is over.
     Instant end_of_grace(Instant now, HostRecords::iterator found, const VisibleHost& visible);
     void show(MemberId id, HostRecord& host, VisibleHost visible);
@@ -213,8 +226,11 @@ private:
     ServiceLists lists_;
     SavedHosts saved_;
     ExpectedServices expected_;
-    std::set<std::string> unloaded_;  ///< Of these, the ones that the running load has not had.
-    std::uint32_t load_ = 0;          ///< The number of the last load.
+    /// The expected names in lower case, without those that a person has retired.
+    std::multiset<std::string> lower_expected_;
+    std::set<std::string>
+        unloaded_;            ///< Of `expected_`, the ones that the running load has not had.
+    std::uint32_t load_ = 0;  ///< The number of the last load.
     std::uint64_t own_version_ = 0;
     std::uint64_t members_version_ = 0;
     std::size_t size_ = 0;                           ///< Without those that are hidden.

@@ -26,6 +26,7 @@ struct CatalogueTest : ::testing::Test {
     Catalogue catalogue{WallTime{1'000'000}};
     Instant now{1s};
     Stamp version{1};
+    std::vector<std::string> wakes;  ///< Those that the last `drain` found.
 
     CatalogueTest() {
         catalogue.set_self(kSelf);
@@ -69,6 +70,7 @@ struct CatalogueTest : ::testing::Test {
     }
     std::vector<std::string> drain() {
         std::vector<std::string> lines;
+        wakes.clear();
         while (auto action = catalogue.poll()) {
             std::visit(Overloaded{
                            [&](const Catalogue::Changed& changed) {
@@ -79,7 +81,13 @@ struct CatalogueTest : ::testing::Test {
                            [&](const Catalogue::Removed& removed) {
                                lines.push_back(removed.instance.id + " removed");
                            },
-                           [](const Catalogue::Woken&) {},
+                           [&](const Catalogue::Woken& each) { wakes.push_back(each.name); },
+                           [&](const Catalogue::FailingChanged& each) {
+                               wakes.push_back("failing " + each.name);
+                           },
+                           [&](const Catalogue::ExpectationChanged& each) {
+                               wakes.push_back("expected " + each.name);
+                           },
                            [](const Catalogue::Retired&) {},
                        },
                        *action);
@@ -596,6 +604,102 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
               (std::vector<control::ListedCheck>{
                   {.id = "disk", .status = Status::critical, .output = "full"}}));
     EXPECT_FALSE(rises([&] { take(kOther, "", encode(statuses).value()); }));
+}
+
+struct FailingInstances : CatalogueTest {
+    /// The status of the instance `web-1` of this host, without its note.
+    void report(MemberId host, Status status) {
+        say(host, {{1, status}});
+        drain();
+    }
+    void explain(MemberId host, Status status, NoteKind kind) {
+        const Bytes note =
+            encode(InstanceNote{.number = 1, .status = status, .kind = kind}).value();
+        catalogue.take_entry(now,
+                             {{host, EntryKind::note, "web-1"}, note, version = version.next()});
+        drain();
+    }
+    [[nodiscard]] bool is_failing() const {
+        return catalogue.find("web")->rows().at(0)->is_failing;
+    }
+};
+
+TEST_F(FailingInstances, only_the_note_says_it_and_wakes_no_reader_of_the_list) {
+    serve(kOther);
+    report(kOther, Status::critical);
+    EXPECT_FALSE(is_failing());
+    const std::uint64_t index = catalogue.indexes().all;
+    explain(kOther, Status::critical, NoteKind::failing);
+    EXPECT_TRUE(is_failing());
+    EXPECT_EQ(wakes, Texts{"failing web"});
+    explain(kOther, Status::critical, NoteKind::crashed);
+    EXPECT_FALSE(is_failing());
+    EXPECT_EQ(wakes, Texts{"failing web"});
+    EXPECT_EQ(catalogue.indexes().all, index);
+}
+
+TEST_F(FailingInstances, other_reasons_are_no_failure) {
+    using enum NoteKind;
+    serve(kOther);
+    report(kOther, Status::critical);
+    for (const NoteKind kind : {stopped, drained, starting, standby}) {
+        explain(kOther, Status::critical, kind);
+        EXPECT_FALSE(is_failing()) << static_cast<int>(kind);
+    }
+}
+
+TEST_F(FailingInstances, a_drain_or_the_death_of_the_host_ends_a_failure) {
+    serve(kOther);
+    explain(kOther, Status::flapping, NoteKind::flapping);
+    EXPECT_FALSE(is_failing());
+    report(kOther, Status::flapping);
+    EXPECT_TRUE(is_failing());
+    report(kOther, Status::maintenance);
+    EXPECT_FALSE(is_failing());
+    report(kOther, Status::flapping);
+    EXPECT_TRUE(is_failing());
+    member(kOther, control::MemberStatus::dead);
+    EXPECT_FALSE(is_failing());
+}
+
+TEST_F(FailingInstances, the_note_of_any_checker_counts_for_an_external_one) {
+    constexpr MemberId kThird{3};
+    PublishedInstance external{1, "web", "10.1.1.1", 8080, 1, {}, {}};
+    external.is_external = true;
+    for (const MemberId host : {kOther, kThird}) {
+        member(host, control::MemberStatus::alive);
+        put(host, "web-1", external);
+        report(host, Status::critical);
+    }
+    EXPECT_FALSE(is_failing());
+    explain(kThird, Status::critical, NoteKind::failing);
+    EXPECT_TRUE(is_failing());
+    report(kOther, Status::passing);
+    EXPECT_FALSE(is_failing());
+}
+
+TEST_F(CatalogueTest, a_name_is_a_service_in_any_case_while_it_has_an_instance) {
+    member(kOther, control::MemberStatus::alive);
+    put(kOther, "one", {1, "My_Web", "", 8080, 1, {}, {}});
+    say(kOther, {{1, Status::maintenance}});
+    EXPECT_TRUE(catalogue.is_service("my_web"));
+    EXPECT_FALSE(catalogue.is_service("my-web"));
+    take(kOther, "one", std::nullopt);
+    EXPECT_FALSE(catalogue.is_service("my_web"));
+}
+
+TEST_F(CatalogueTest, an_expected_name_is_a_service_until_it_is_retired) {
+    const auto expect = [&](const ExpectedService& service) {
+        catalogue.take_entry(now, {{kNobody, EntryKind::expectation, "Web"}, encode(service)});
+        drain();
+        return catalogue.is_service("web");
+    };
+    EXPECT_TRUE(expect({.needs = 2}));
+    EXPECT_EQ(wakes, Texts{"expected Web"});
+    EXPECT_TRUE(expect({.needs = 3}));
+    EXPECT_EQ(wakes, Texts{});
+    EXPECT_FALSE(expect({.retired_ms = 1}));
+    EXPECT_EQ(wakes, Texts{"expected Web"});
 }
 
 TEST_F(CatalogueTest, only_a_namesake_that_appears_after_the_silence_replaces_a_host) {

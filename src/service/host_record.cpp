@@ -127,6 +127,12 @@ std::optional<InstanceNote> HostRecord::note_of(std::string_view id) const {
     return *std::move(note);
 }
 
+bool HostRecord::reports_failing(std::string_view id) const {
+    const auto note = note_of(id);
+    return visible.is_up && note &&
+           (note->kind == NoteKind::failing || note->kind == NoteKind::flapping);
+}
+
 void HostRecord::add_troubles(control::ServiceHost& view) const {
     if (const auto held = notes.find(""); held != notes.end()) {
         const auto bulletin = decode_bulletin(held->second.content);

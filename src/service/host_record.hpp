@@ -39,6 +39,7 @@ struct Vote {
     Status status = Status::starting;
     bool is_up = false;
     bool is_alive = false;
+    bool is_failing = false;
     friend bool operator==(const Vote&, const Vote&) = default;
 };
 
@@ -56,6 +57,7 @@ struct InstanceRecord {
     Standing standing;
     control::Fallback fallback = control::Fallback::none;
     bool is_unconfirmed = false;
+    bool is_failing = false;  ///< See control::ServiceRow.
     Counted counted{};
     Vote vote{};  ///< When its checkers were last merged.
     /// A reader whose list is older than these has never had it, or a predecessor at its address.
@@ -118,6 +120,9 @@ struct HostRecord {
     void open_description();
     /// Of one of its instances, if the note explains the present status.
     [[nodiscard]] std::optional<InstanceNote> note_of(std::string_view id) const;
+    /// The host is up, and its note says that this instance fails or flaps. The status alone does
+    /// not say so: it can arrive before the note of a standby, or of a program that has stopped.
+    [[nodiscard]] bool reports_failing(std::string_view id) const;
     /// Fills in its checks and its drain.
     void add_troubles(control::ServiceHost& view) const;
     [[nodiscard]] control::ConsulListing listing_of(std::string_view id,

@@ -46,7 +46,8 @@ public:
         std::variant<LocalServices::Store, LocalServices::Watch, LocalServices::Tell,
                      LocalServices::Judged, Health::Run, Publisher::Write, Follower::ReadMembers,
                      Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
-                     Catalogue::Removed, Catalogue::Woken, Selector::WatchPaths, Selector::Shift,
+                     Catalogue::Removed, Catalogue::Woken, Catalogue::FailingChanged,
+                     Catalogue::ExpectationChanged, Selector::WatchPaths, Selector::Shift,
                      Probes::Ask, AddressFinder::Try, Catalogue::Retired, Follower::Contact,
                      Follower::Continue, control::Eviction, Remember>;
 

@@ -136,10 +136,12 @@ void ServiceLists::count_as(Counted next, InstanceRecord& instance) {
 // Without a new index. A suspicion shows in the next answer, but is not worth waking readers.
 void ServiceLists::drop_rows(const HostRecord& host) {
     host.shown.reset();
-    for (const auto& [id, instance] : host.instances) {
-        instance.row.reset();
-        names_.at(*instance.name).list.reset();
-    }
+    for (const auto& [id, instance] : host.instances) drop_row(instance);
+}
+
+void ServiceLists::drop_row(const InstanceRecord& instance) {
+    instance.row.reset();
+    names_.at(*instance.name).list.reset();
 }
 
 void ServiceLists::drop_unread_lists() {
@@ -349,6 +351,7 @@ std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
         row.fallback = instance.fallback;
     }
     row.is_unconfirmed = instance.is_unconfirmed;
+    row.is_failing = instance.is_failing;
     const control::ServiceInstance& one = row.instance;
     row.is_ordinary = one.status == Status::passing && !row.is_unconfirmed && one.policy.empty() &&
                       !one.is_external && !one.is_own &&

@@ -34,10 +34,15 @@ public:
     /// The last change was one of a registration.
     void note_registration() { registrations_index_ = index_; }
     void drop_rows(const HostRecord& host);
+    /// The next reader gets a new row and list, with the same index.
+    void drop_row(const InstanceRecord& instance);
     /// Frees the lists that nobody has read since the last call.
     void drop_unread_lists();
 
     [[nodiscard]] bool contains(const std::string& name) const { return names_.contains(name); }
+    [[nodiscard]] bool has_listed(const std::string& name) const {
+        return contains(name) && names_.at(name).listed.instances() > 0;
+    }
     /// Of a name that it contains.
     [[nodiscard]] const std::map<InstancePlace, const InstanceRecord*>& instances_of(
         const std::string& name) const {

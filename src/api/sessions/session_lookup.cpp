@@ -38,6 +38,21 @@ void add_fields(AnswerFields& to, const InstancesItem& item) {
     to.add("removed", item.removed, {"Each as host_id/id."});
 }
 
+struct FailingItem {
+    std::string_view subscription;
+    bool is_whole = false;
+    std::vector<std::string> added{};
+    std::vector<std::string> removed{};
+};
+void add_fields(AnswerFields& to, const FailingItem& item) {
+    to.name("FailingItem", "Other instances of the service of a lookup fail their checks now.");
+    to.add_constant("type", "failing");
+    to.add("subscription", item.subscription);
+    to.add("is_whole", item.is_whole, {"No other instances fail than `added`."});
+    to.add("added", item.added, {"Each as host_id/id."});
+    to.add("removed", item.removed, {"They pass again, are out for another reason, or are gone."});
+}
+
 /// What clients choose by. Not the age, which always changes.
 auto compared_fields(const control::ServiceInstance& one) {
     return std::tie(one.address, one.port, one.tags, one.metadata, one.weight, one.status, one.host,
@@ -70,6 +85,17 @@ boost::json::object instances_item_schema(Schemas& schemas) {
     return schema_of_answer<InstancesItem>(schemas);
 }
 
+boost::json::object failing_item_schema(Schemas& schemas) {
+    return schema_of_answer<FailingItem>(schemas);
+}
+
+std::function<void()> waker_of_lookup(Session& session, const control::ServiceLookup& lookup) {
+    return [weak = session.weak_from_this(), &lookup, wake = session.waker()] {
+        const auto open = weak.lock();
+        open&& lookup.obstacle() ? open->end("overlay_left") : wake();
+    };
+}
+
 SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control::Services> services,
                              control::LongTasks& distance_tasks, Session& session, std::string part,
                              Wanted wanted)
@@ -80,15 +106,17 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
       part_(std::move(part)),
       wanted_(std::move(wanted)),
       wake_(session.waker()),
-      change_handle_(services_->on_change(
-          wanted_.name,
-          [weak = session.weak_from_this(), &lookup = services_->lookup(), wake = wake_] {
-              // The client must know that its copy is no longer kept up to date.
-              const auto open = weak.lock();
-              open&& lookup.obstacle() ? open->end("overlay_left") : wake();
-          })),
+      change_handle_(
+          services_->on_change(wanted_.name, waker_of_lookup(session, services_->lookup()))),
       asked_name_(wanted_.name),
-      attachment_(attach()) {}
+      attachment_(attach()) {
+    if (!wanted_.with_failing) return;
+    failing_handle_ =
+        services_->on_change(control::failing_changes(wanted_.name), [this, wake = wake_] {
+            is_failing_due_ = true;
+            wake();
+        });
+}
 
 control::ServiceReaders::Attachment SessionLookup::attach() {
     return services_->readers().attach(
@@ -106,7 +134,7 @@ void SessionLookup::follow_spelling() {
     wanted_.name = names.front();
     attachment_ = attach();
     confirmed_index_ = 0;
-    sent_ = avoided_ = nullptr;
+    sent_ = avoided_ = sent_failing_ = nullptr;
     hosts_.clear();
 }
 
@@ -121,6 +149,36 @@ void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
         services_->readers().has_list(attachment_.number, wanted_.name, index, {});
     if (!sent_ || !moved_.empty() || index != sent_->index()) items = read_difference(*outlook);
     is_withheld_ = !sent_ || index != sent_->index();
+    if (!wanted_.with_failing || is_withheld_) return;
+    // This item is first. A failing instance can be in the list as a stand-in, and when it is
+    // drained the client must not see it unlisted and still failing.
+    if (std::exchange(is_failing_due_, false) || !sent_failing_ || index != sent_failing_->index())
+        items.insert(0, read_failing());
+}
+
+std::string SessionLookup::read_failing() {
+    const auto list = services_->find(wanted_.name).list;
+    // Whatever their tags: an instance may have lost one since a request went there.
+    const auto failing = list->part({"failing"}, [&] {
+        std::vector<const control::ServiceRow*> rows;
+        for (const auto& row : list->rows()) {
+            if (!row->is_ordinary && row->is_failing) rows.push_back(row.get());
+        }
+        return rows;
+    });
+    const auto before = std::exchange(sent_failing_, failing);
+    const control::ServiceList::Difference whole{{},
+                                                 before ? control::ServiceRows() : failing->rows()};
+    const auto& difference = before ? failing->since(before) : whole;
+    FailingItem item{part_, !before};
+    RowsByKey gone = by_key(difference.gone);
+    for (const auto& row : difference.come) {
+        if (std::string key = key_of(*row); gone.erase(key) == 0)
+            item.added.push_back(std::move(key));
+    }
+    for (const auto& [key, row] : gone) item.removed.push_back(key);
+    if (!item.is_whole && item.added.empty() && item.removed.empty()) return {};
+    return session_item(encode(item));
 }
 
 std::string SessionLookup::read_difference(const control::Outlook& outlook) {

@@ -27,10 +27,13 @@ namespace grapevine::api {
 /// keys must be the same on all hosts. Those that it uses although they are not available are sent
 /// as if they were.
 ///
+/// On request, items of their own name the instances that fail their checks. A client ends a read
+/// that hangs at such an instance, and lets it go on at one that has left the list otherwise.
+///
 /// A new round trip sends all instances of its host again, and all sessions see it at about the
 /// same time. So that happens in steps of `distance_tasks`, between which the thread answers DNS.
 ///
-/// Bounds: a pointer to the list that it sent last, and a distance for each host. All lookups share
+/// Bounds: pointers to the lists that it sent last, and a distance for each host. All lookups share
 /// the comparison of two lists.
 class SessionLookup final : public SessionPart, public std::enable_shared_from_this<SessionLookup> {
 public:
@@ -38,6 +41,8 @@ public:
         std::string name;
         std::vector<std::string> tags;  ///< An instance must have all of them.
         std::string who{};              ///< As a reader of the service.
+        bool with_failing = false;
+        bool only_existence = false;  ///< The part is then a SessionExistence.
     };
 
     SessionLookup(control::Control& control, std::shared_ptr<control::Services> services,
@@ -61,6 +66,7 @@ private:
     /// that differs from it only in case, until a service has the name itself.
     void follow_spelling();
     [[nodiscard]] std::string read_difference(const control::Outlook& outlook);
+    [[nodiscard]] std::string read_failing();
     [[nodiscard]] std::shared_ptr<const control::ServiceList> avoided_of(
         const control::ServiceList& list, const control::Outlook& outlook) const;
     /// `list`, with stand-ins where this host uses them.
@@ -87,19 +93,27 @@ private:
     Wanted wanted_;
     std::function<void()> wake_;
     std::shared_ptr<void> change_handle_;
+    std::shared_ptr<void> failing_handle_;
     std::string asked_name_;  ///< `wanted_` has the name of the service that is followed.
     bool has_found_asked_name_ = false;
     control::ServiceReaders::Attachment attachment_;
     std::uint64_t confirmed_index_ = 0;
     std::shared_ptr<const control::ServiceList> sent_;
     std::shared_ptr<const control::ServiceList> avoided_;  ///< A part of `sent_`.
-    std::map<std::string, Host> hosts_;                    ///< By id.
-    std::set<std::string> shifted_;  ///< The hosts whose new distance waits for its step.
-    std::set<std::string> moved_;    ///< The hosts whose new distance the next `read` sends.
+    std::shared_ptr<const control::ServiceList> sent_failing_;
+    std::map<std::string, Host> hosts_;  ///< By id.
+    std::set<std::string> shifted_;      ///< The hosts whose new distance waits for its step.
+    std::set<std::string> moved_;        ///< The hosts whose new distance the next `read` sends.
     bool is_asking_ = false;
+    bool is_failing_due_ = false;  ///< `sent_failing_` may be outdated although its index is not.
     bool is_withheld_ = true;  ///< The last `read` could not bring the client's copy up to date.
 };
 
+/// Wakes the session. Ends it if the lists are no longer kept up to date, so that the client knows.
+[[nodiscard]] std::function<void()> waker_of_lookup(Session& session,
+                                                    const control::ServiceLookup& lookup);
+
 boost::json::object instances_item_schema(Schemas& schemas);
+boost::json::object failing_item_schema(Schemas& schemas);
 
 }  // namespace grapevine::api

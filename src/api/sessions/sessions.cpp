@@ -4,6 +4,7 @@
 #include "api/audit/audited_calls.hpp"
 #include "api/sessions/limits.hpp"
 #include "api/sessions/session.hpp"
+#include "api/sessions/session_existence.hpp"
 #include "api/sessions/session_keys.hpp"
 #include "api/sessions/session_lookup.hpp"
 #include "api/sessions/session_subscription.hpp"
@@ -19,6 +20,15 @@ void add_fields(BodyFields& from, SessionLookup::Wanted& wanted) {
     from.add_optional("tags", wanted.tags, {.about = "All must match.", .max = kServiceTagsMax});
     for (const std::string& tag : wanted.tags) {
         from.check(check_size("tags", tag.size(), kServiceTextBytesMax));
+    }
+    from.add_optional("with_failing", wanted.with_failing,
+                      {"Also follow which instances fail their checks."});
+    from.add_optional(
+        "only_existence", wanted.only_existence,
+        {"Follow only whether the name is that of a service, and count as no reader."});
+    if (wanted.only_existence && (wanted.with_failing || !wanted.tags.empty())) {
+        from.check(refuse(Refusal::Code::invalid, "with only_existence, a lookup has no instances",
+                          "leave out tags and with_failing", "only_existence"));
     }
 }
 
@@ -121,6 +131,8 @@ boost::json::object session_item_schema(Schemas& schemas) {
                              position_item_schema(schemas),
                              batch_item_schema(schemas),
                              instances_item_schema(schemas),
+                             failing_item_schema(schemas),
+                             existence_item_schema(schemas),
                              keys_item_schema(schemas),
                              stale_item_schema(schemas)};
     return schemas.add("SessionItem", {{"oneOf", std::move(kinds)}});
@@ -215,8 +227,14 @@ Outcome<void> put_lookup(Service& service, const Call& call) {
     const auto session = GV_TRY(session_with_room(service, call));
     auto services = GV_TRY(service.control().services(session->overlay()));
     if (const auto obstacle = services->lookup().obstacle()) return std::unexpected(*obstacle);
-    wanted.who = reader_of(call).value_or("");
     const std::string& name = call.path_value("part");
+    if (wanted.only_existence) {
+        session->put(name,
+                     std::make_shared<SessionExistence>(service.control(), std::move(services),
+                                                        *session, name, std::move(wanted.name)));
+        return {};
+    }
+    wanted.who = reader_of(call).value_or("");
     session->put(name, std::make_shared<SessionLookup>(service.control(), std::move(services),
                                                        service.distance_tasks(), *session, name,
                                                        std::move(wanted)));

@@ -295,6 +295,66 @@ TEST_F(Sessions, a_lookup_waits_for_settled_lists_and_then_sends_differences) {
     EXPECT_EQ(items.at(0).at_pointer("/removed/0"), "00000000000000aa/web-1");
 }
 
+TEST_F(Sessions, only_a_lookup_that_asks_for_it_is_told_which_instances_fail) {
+    const json::array second{"00000000000000bb/web-2"};
+    services.failing = {"web-2"};
+    put("lookups/1", R"({"name":"web"})");
+    EXPECT_EQ(take(), Texts{"instances"});
+    put("lookups/2", R"({"name":"web","with_failing":true})");
+    ASSERT_EQ(take(), (Texts{"failing", "instances"}));
+    EXPECT_EQ(items[0].at("is_whole"), true);
+    EXPECT_EQ(items[0].at("added"), second);
+    services.change();
+    EXPECT_EQ(take(), Texts{});
+    services.view.instances.pop_back();
+    services.change();
+    ASSERT_EQ(take("subscription"), Texts{"2"});
+    EXPECT_EQ(items[0].at("removed"), second);
+}
+
+TEST_F(Sessions, a_lookup_is_told_of_a_failure_that_changes_no_index) {
+    put("lookups/1", R"({"name":"web","with_failing":true})");
+    take();
+    services.failing = {"web-2"};
+    --services.view.index;  // `change` raises it.
+    services.change();
+    ASSERT_EQ(take(), Texts{"failing"});
+    EXPECT_EQ(items[0].at("is_whole"), false);
+    EXPECT_EQ(items[0].at("added"), json::array{"00000000000000bb/web-2"});
+}
+
+TEST_F(Sessions, a_lookup_of_the_existence_follows_it_and_is_no_reader) {
+    put("lookups/1", R"({"name":"legacy","only_existence":true})");
+    ASSERT_EQ(take(), Texts{"existence"});
+    EXPECT_EQ(items[0].at("is_service"), false);
+    services.change();
+    EXPECT_EQ(take(), Texts{});
+    services.view.name = "legacy";
+    services.change();
+    ASSERT_EQ(take(), Texts{"existence"});
+    EXPECT_EQ(items[0].at("is_service"), true);
+    EXPECT_FALSE(services.demand_list);
+}
+
+TEST_F(Sessions, a_daemon_with_incomplete_lists_denies_no_service) {
+    services.has_settled = false;
+    put("lookups/1", R"({"name":"legacy","only_existence":true})");
+    put("lookups/2", R"({"name":"web","only_existence":true})");
+    EXPECT_EQ(take("subscription"), Texts{"2"});
+    services.has_settled = true;
+    bench.control.view_check = refuse(Refusal::Code::unavailable, "too few");
+    services.change();
+    EXPECT_EQ(take(), Texts{});
+    bench.control.view_check = {};
+    append(1);
+    EXPECT_EQ(take("subscription"), Texts{"1"});
+}
+
+TEST_F(Sessions, a_lookup_of_the_existence_takes_no_wishes_for_instances) {
+    EXPECT_EQ(put("lookups/1", R"({"name":"web","only_existence":true,"tags":["blue"]})"), 400);
+    EXPECT_EQ(put("lookups/1", R"({"name":"web","only_existence":true,"with_failing":true})"), 400);
+}
+
 TEST_F(Sessions, the_log_leaves_a_changed_list_to_the_lists) {
     put("lookups/1", R"({"name":"web"})");
     take();

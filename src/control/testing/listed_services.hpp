@@ -56,6 +56,9 @@ public:
     bool is_partial() const override { return false; }
     bool is_probing(const std::string&) const override { return false; }
     bool knows(const std::string&) const override { return has_settled; }
+    bool is_service(const std::string& name) const override {
+        return !find(name).list->rows().empty();
+    }
     std::optional<Refusal> obstacle() const override { return stopped_by; }
     ServiceIndexes indexes() const override { return present; }
     std::uint64_t index_of(const std::string& name) const override {
@@ -207,6 +210,7 @@ public:
     std::map<std::string, ServiceHost> all_hosts;
     std::vector<ServiceInstance> instances;
     std::map<std::string, ConsulListing> listings;  ///< By the id of the instance.
+    std::set<std::string> failing;                  ///< The ids of instances.
     ServiceIndexes present{1, 1, 1};
     bool has_settled = true;
     std::optional<Refusal> stopped_by;
@@ -225,7 +229,8 @@ protected:
                            .index = index,
                            .consul = listings.contains(instance.id)
                                          ? std::make_shared<ConsulListing>(listings.at(instance.id))
-                                         : nullptr}));
+                                         : nullptr,
+                           .is_failing = failing.contains(instance.id)}));
         }
         return {std::make_shared<ServiceList>(name, index, std::move(rows))};
     }
