@@ -36,7 +36,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
         self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0, "batch_subscriptions": 0}
-        self.is_old = False  # Makes the routes `batches`, `confirm` and `keys` unknown.
+        self.hidden_routes: set[str] = set()  # The daemon answers these with 404.
         self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
         self.may_confirm.set()
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
@@ -89,12 +89,8 @@ class _Connection(socketserver.BaseRequestHandler):
         if b"/confirm HTTP" in data:
             relay.counts["confirms"] += 1
             relay.may_confirm.wait()
-            if relay.is_old:
-                data = data.replace(b"/confirm HTTP", b"/unknown HTTP")
-        if relay.is_old and data.startswith(b"PUT"):
-            data = data.replace(b"/keys/", b"/unknown/")
-        if relay.is_old:
-            data = data.replace(b"/batches HTTP", b"/unknown HTTP")
+        for route in relay.hidden_routes:
+            data = data.replace(f"/{route}".encode(), b"/unknown", 1)
         daemon.sendall(data)
 
     def _intercept(self, data: bytes, answer: bytes) -> None:

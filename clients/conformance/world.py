@@ -259,8 +259,9 @@ class World(contextlib.ExitStack):
     def doubt(self, relay: str) -> None:
         self._relays[relay].is_in_doubt = True
 
-    def old(self, relay: str) -> None:
-        self._relays[relay].is_old = True
+    def hide_route(self, relay: str, route: str) -> None:
+        """The daemon then refuses each request whose path has this segment."""
+        self._relays[relay].hidden_routes.add(route)
 
     def counts(self, relay: str) -> dict[str, int]:
         return self._relays[relay].counts

@@ -103,10 +103,6 @@ func (k *FollowedKeys) opened(err error) (*FollowedKeys, error) {
 		return nil, err
 	}
 	k.session.remove(&k.part, err)
-	if old := refusal(err); old.Field == "path" {
-		old.Detail, old.Cure = "the daemon is too old to follow keys", "upgrade and restart it"
-		return nil, &old
-	}
 	return nil, err
 }
 

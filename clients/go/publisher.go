@@ -9,15 +9,13 @@ import (
 )
 
 const (
-	bufferBytesMax  = 1 << 20          // At the limit, Publish waits.
-	busyWaitMax     = 60 * time.Second // The daemon stops waiting for a slow member after 30.
-	batchRetryAfter = 5 * time.Second  // An old daemon may have been upgraded by then.
+	bufferBytesMax = 1 << 20          // At the limit, Publish waits.
+	busyWaitMax    = 60 * time.Second // The daemon stops waiting for a slow member after 30.
 )
 
 // Publisher sends many events in order, and none twice. Goroutines can share it.
 type Publisher struct {
-	client      *Client
-	singlyUntil time.Time // Only the sending goroutine uses it.
+	client *Client
 
 	monitor
 	buffer              []outgoingBatch
@@ -158,23 +156,21 @@ func (p *Publisher) sendAll() {
 
 // send returns an error only if further events would wait in vain.
 func (p *Publisher) send(batch outgoingBatch) error {
-	if time.Now().After(p.singlyUntil) {
-		isAway, err := p.post("batches", batch.entries)
-		switch refused := refusal(err); {
-		case refused.Status == 409, refused.Status == 404 && refused.Field == "path":
-			p.singlyUntil = time.Now().Add(batchRetryAfter)
-		case refused.Status == 400, refused.Status == 403, refused.Status == 413,
-			refused.Status == 422: // A wrong event must cost only itself.
-		default:
-			if err == nil {
-				batch.entries.recycle() // The daemon has read all of it.
-			}
-			if p.settle(batch.count, err); isAway {
-				return err
-			}
-			return nil
-		}
+	isAway, err := p.post("batches", batch.entries)
+	switch refusal(err).Status {
+	case 400, 403, 413, 422: // A wrong event must cost only itself.
+		return p.sendSingly(batch)
 	}
+	if err == nil {
+		batch.entries.recycle() // The daemon has read all of it.
+	}
+	if p.settle(batch.count, err); isAway {
+		return err
+	}
+	return nil
+}
+
+func (p *Publisher) sendSingly(batch outgoingBatch) error {
 	for rest := batch.entries; len(rest) > 0; {
 		var topic, payload []byte
 		topic, payload, rest = rest.cut()

@@ -42,7 +42,7 @@ func newFakeDaemon(t *testing.T) *fakeDaemon {
 		case r.Method == "POST":
 			parts := make(chan string, 1)
 			lastStream.Store(parts)
-			fmt.Fprintln(w, `data: {"type": "session", "id": "s"}`)
+			fmt.Fprintln(w, `data: {"type": "session", "id": "s", "heartbeat_ms": 15000}`)
 			for {
 				w.(http.Flusher).Flush()
 				select {

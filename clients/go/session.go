@@ -242,7 +242,7 @@ func (s *session) put(p *part) error {
 	}
 	var answer struct{ Cursor string }
 	path := "sessions/" + current.id + "/" + p.route + "/" + p.name
-	if current.hasBatches && p.route == "subscriptions" {
+	if p.route == "subscriptions" {
 		path += "?batches=1"
 	}
 	err := s.http.once(s.http.life, call{method: "PUT", path: path, body: body, answer: &answer})
@@ -268,9 +268,6 @@ func (s *session) delete(p *part, query string) {
 	}
 	path := "sessions/" + current.id + "/parts/" + p.name
 	err := s.http.once(s.http.life, call{method: "DELETE", path: path + query})
-	if query != "" && refusal(err).Status == 400 { // An older daemon does not know the key.
-		err = s.http.once(s.http.life, call{method: "DELETE", path: path})
-	}
 	if err != nil {
 		s.drop(err) // That ends the part too.
 	}

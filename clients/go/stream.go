@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	silenceMax   = 45 * time.Second // Three heartbeats of the daemons that do not name theirs.
+	silenceMax   = 45 * time.Second // Then the stream counts as lost.
 	lineBytesMax = 64 << 20
 )
 
@@ -25,7 +25,6 @@ type stream struct {
 	cut        context.CancelFunc
 	body       io.Reader
 	input      *bufio.Reader
-	hasBatches bool
 	silence    *time.Timer
 	openedAt   time.Time
 	heardAfter atomic.Int64 // From openedAt to the last bytes, in nanoseconds.
@@ -117,10 +116,7 @@ func (s *session) take(line []byte, from *stream) error {
 	switch found, ok := s.parts.Load(item.Subscription); {
 	case err != nil:
 	case item.Type == "session":
-		from.id, from.staleAfter, from.hasBatches = item.ID, silenceMax, item.HasBatches
-		if item.HeartbeatMs > 0 {
-			from.staleAfter = 3 * time.Duration(item.HeartbeatMs) * time.Millisecond
-		}
+		from.id, from.staleAfter = item.ID, 3*time.Duration(item.HeartbeatMs)*time.Millisecond
 		<-s.enqueue(func() { s.restore(from) })
 	case item.Type == "ended":
 		err = errors.New("the daemon has ended the stream: " + item.Reason)

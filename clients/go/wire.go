@@ -59,7 +59,6 @@ type wireItem struct {
 	Reason        string  `json:"reason"`
 	Cause         string  `json:"cause"`
 	HeartbeatMs   int64   `json:"heartbeat_ms"`
-	HasBatches    bool    `json:"has_batches"`
 	Channel       uint32  `json:"channel"`
 	Life          string  `json:"life"`
 	Offset        uint64  `json:"offset"`

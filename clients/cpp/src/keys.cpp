@@ -100,7 +100,7 @@ void detail::wait_for_copies(Session& session, const Entry& write, const Deadlin
     }
 }
 
-FollowedKeys Client::follow(const std::string& prefix) try {
+FollowedKeys Client::follow(const std::string& prefix) {
     auto& session = use<Session>(resource_);
     const Deadline deadline = session.deadline(limit_);
     const auto part = make_part<KeysPart>("keys", {{"prefix", prefix}});
@@ -116,9 +116,6 @@ FollowedKeys Client::follow(const std::string& prefix) try {
     part->close(WaitLimit(Duration(0)));
     if (problem) throw Refused(*problem);
     throw Unavailable("no keys have arrived; check that the daemon runs");
-} catch (const Refused& error) {
-    if (error.field != "path") throw;
-    throw refusal_of(404, "the daemon is too old to follow keys", "upgrade and restart it", "path");
 }
 
 std::optional<Entry> FollowedKeys::get(const std::string& key) const {

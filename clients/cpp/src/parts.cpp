@@ -114,7 +114,7 @@ struct HandlerPart : Part {
     }
 };
 
-/// Leaves out empty values: the daemon has defaults for them, or is too old to know the keys.
+/// Leaves out empty values: the daemon has defaults for them.
 json::object only_given(const json::object& all) {
     const json::array empty{"", 0, false, json::array(), json::object()};
     json::object given;

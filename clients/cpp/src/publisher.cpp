@@ -7,7 +7,6 @@ namespace {
 
 constexpr std::size_t kTopicBytesMax = 128, kPayloadBytesMax = 1 << 20;
 constexpr std::chrono::seconds kBusyTimeMax(60);  // The daemon waits 30 for a slow member.
-constexpr std::chrono::seconds kSinglesTime(5);   // Then an old daemon may have been upgraded.
 constexpr std::size_t kReportsMax = 1024;  // At the limit, one says that further ones are dropped.
 constexpr std::chrono::seconds kReportWaitMax(1);  // A flush may hold a lock that on_error needs.
 
@@ -95,15 +94,12 @@ private:
 
     /// Returns the number of the first event that has no outcome yet.
     std::uint64_t send(Outbox::Batch batch) {
-        if (Clock::now() < singles_until_) return send_singly(batch.first, batch.entries);
         const Call call{"POST", "batches", std::move(batch.entries), "application/octet-stream"};
         const std::uint64_t next = batch.first + batch.count;
         const auto failure = post(call, batch.first, next - 1);
         if (!failure) return next;
-        const int status = failure->status;
-        if (status == 404 || status == 409) singles_until_ = after(kSinglesTime);
         if (is_general(*failure)) return give_up(*failure);
-        if (status / 100 == 4) return send_singly(batch.first, call.body);
+        if (failure->status / 100 == 4) return send_singly(batch.first, call.body);
         fail(*failure);
         return next;
     }
@@ -178,8 +174,7 @@ private:
     std::deque<std::string> reports_;  // A report stays here until on_error has returned.
     std::condition_variable_any reports_changed_;
     std::thread::id reporter_;
-    Clock::time_point singles_until_;  // Only the sending thread uses these two.
-    Deadline deadline_{};              // Of the last request.
+    Deadline deadline_{};  // Of the last request. Only the sending thread uses it.
 };
 
 }  // namespace

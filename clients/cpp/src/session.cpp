@@ -8,8 +8,7 @@ constexpr std::size_t kThreadsMax = 64;  // So many queries of one handler run a
 thread_local bool is_own_thread = false;
 // Half of the daemon's limit. From here on, each new part replaces a shared one that nobody uses.
 constexpr std::size_t kPartsKeptMax = 128;
-constexpr Duration kOldHeartbeat(15'000);  // Of a daemon that does not state its own.
-constexpr Duration kStartTimeMax(2'000);   // A daemon that hangs delays an application so long.
+constexpr Duration kStartTimeMax(2'000);  // A daemon that hangs delays an application so long.
 }  // namespace
 
 Deadline deadline_of(const WaitLimit& limit, const Limit& of_view) {
@@ -324,7 +323,7 @@ std::string Session::put(Lock& lock, std::uint64_t name) {
     if (body.empty()) return "";
     slots_.at(name).was_put = true;
     std::string path = find()->route + "/" + std::to_string(name);
-    if (has_batches_ && find()->route == "subscriptions") path += "?batches=1";
+    if (find()->route == "subscriptions") path += "?batches=1";
     try {
         const auto answer = request(lock, "PUT", path, body);
         if (Part* part = find()) {
@@ -345,17 +344,9 @@ std::string Session::put(Lock& lock, std::uint64_t name) {
 }
 
 void Session::erase(Lock& lock, std::uint64_t name) {
-    const std::string path = "parts/" + std::to_string(name);
-    const std::uint64_t begun_in = stream;
-    const bool has_crashed = slots_.at(name).has_crashed;
-    try {
-        if (slots_.at(name).was_put) {
-            request(lock, "DELETE", has_crashed ? path + "?failure=threw%20an%20exception" : path);
-        }
-    } catch (const Refused& error) {
-        if (!has_crashed || error.status != 400 || stream != begun_in) throw;
-        request(lock, "DELETE", path);  // An older daemon does not know the key.
-    }
+    std::string path = "parts/" + std::to_string(name);
+    if (slots_.at(name).has_crashed) path += "?failure=threw%20an%20exception";
+    if (slots_.at(name).was_put) request(lock, "DELETE", path);
     if (!slots_.contains(name)) return;
     if (const auto& part = slots_.at(name).part) part->is_deleted = true;
     forget(name);
@@ -451,14 +442,12 @@ void Session::take(Json item, std::string_view entries) {
 }
 
 void Session::restore(Json item) {
-    const Duration stated(item["heartbeat_ms"].number());
-    heartbeat_ = stated > Duration(0) ? std::min<Duration>(stated, kSilenceMax) : kOldHeartbeat;
+    heartbeat_ = std::min<Duration>(Duration(item["heartbeat_ms"].number()), kSilenceMax);
     fresh_until = after(3 * heartbeat_);
     const Lock lock(mutex);
     check();
     if (stream != 0 || cut_.stop_requested()) throw Error("the stream has a second session");
     id_ = item["id"].text();
-    has_batches_ = item["has_batches"].flag();
     stream = ++stream_count_;
     is_unreachable = false;
     denial_.reset();

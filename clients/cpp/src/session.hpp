@@ -143,7 +143,6 @@ private:
     void restore(Json item);
 
     std::string id_;
-    bool has_batches_ = false;
     std::vector<std::weak_ptr<Resource>> publishers_;
     std::uint64_t part_count_ = 0, ticket_count_ = 0;
     std::map<std::uint64_t, Slot> slots_;

@@ -134,7 +134,7 @@ internal static partial class LibraryTest {
     private void Answer(string method, StreamWriter writer) {
       if (method == "POST" && streamStatus == 200) {
         (stream = writer).Write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n");
-        Send("{'type':'session','id':'s'}");
+        Send("{'type':'session','id':'s','heartbeat_ms':15000}");
         return;
       }
       if (method == "PUT" && lookupStatus == 200) {

@@ -18,11 +18,9 @@ namespace Grapevine {
 
     public async Task Send(EventBatch batch, long first) {
       var last = first + batch.Count - 1;
-      if (routes.HasBatches) {
-        var error = await Post("batches", batch);
-        if (error == null) return;
-        if (!routes.FallBack(error)) { Fail(first, last, error); return; }
-      }
+      var failure = await Post("batches", batch);
+      if (failure == null) return;
+      if (!EventRoutes.NeedsSingleRequests(failure)) { Fail(first, last, failure); return; }
       for (var number = first; number <= last; number++) {
         var body = EventRoutes.BodyOf(batch.NextTopic(), batch.Payload(), null);
         var error = Outage ?? await Post("events", body);

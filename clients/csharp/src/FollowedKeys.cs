@@ -55,10 +55,7 @@ namespace Grapevine {
       var error = Error ?? problem as Exception
         ?? new UnavailableException("no keys have arrived; check that the daemon runs");
       session.Abandon(this);
-      if (!Support.IsUnknownRoute(error)) throw error;
-      var detail = "the daemon is too old to follow keys";
-      var why = new { detail, cure = "upgrade and restart it", field = "path" };
-      throw new RefusedException(404, Json.Parse(Json.Write(why)), null);
+      throw error;
     }
 
     /// <summary>Waits until the current copies have this write or a newer one.</summary>

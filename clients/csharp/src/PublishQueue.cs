@@ -107,7 +107,7 @@ namespace Grapevine {
       lock (calls) {
         isSending = calls.Count > 0;
         if (!isSending) return taken;
-        if (lastFailure == null && routes.HasBatches && !routes.HasWaitingSubscriptions)
+        if (lastFailure == null && !routes.HasWaitingSubscriptions)
           taken.AddRange(calls.TakeWhile(call => call.TryJoin(batch)));
         if (taken.Count == 0) taken.Add(calls.First.Value);
         foreach (var call in taken) call.Stage = taken.Count == 1 ? Stage.Alone : Stage.InBatch;
@@ -145,7 +145,7 @@ namespace Grapevine {
         foreach (var call in taken) { if (Remove(call)) call.Id.SetException(error); }
         return;
       }
-      var isSingly = routes.FallBack(error);
+      var isSingly = EventRoutes.NeedsSingleRequests(error);
       lock (calls) {
         foreach (var call in taken) { call.Stage = Stage.Waiting; call.IsSingly = isSingly; }
       }

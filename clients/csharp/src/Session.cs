@@ -9,7 +9,7 @@ using PartsByName = System.Collections.Concurrent.ConcurrentDictionary<string, G
 namespace Grapevine {
   /// <summary>The one stream of a client. It is restored with its parts after failures.</summary>
   internal sealed class Session {
-    private const int SilenceMsMax = 45000; // Three heartbeats of the oldest daemons.
+    private const int SilenceMsMax = 45000; // Then the stream counts as lost.
     private const int FirstAttemptMs = 2000; // A working daemon answers within this time.
     private static readonly int[] CleanCodes = { 0, 130, 143 }; // Also after SIGINT and SIGTERM.
     private readonly PartsByName parts = new PartsByName();
@@ -23,7 +23,6 @@ namespace Grapevine {
     private Task lastChange = Task.CompletedTask; // Changes run in order, and own the rest.
     private Connection stream;
     private int partCount, failures;
-    private bool hasBatches;
     private volatile bool isClosed, hasPartsWithoutStream;
 
     public Http Http { get; set; }
@@ -143,7 +142,7 @@ namespace Grapevine {
       var body = Id == null || !parts.ContainsKey(part.Name) ? null : part.Claim(Id);
       if (body == null) return;
       var path = $"sessions/{Id}/{part.Route}/{part.Name}";
-      if (hasBatches && part is Subscription) path += "?batches=1";
+      if (part is Subscription) path += "?batches=1";
       try { part.Accept(await Send("PUT", path, body)); }
       catch (GrapevineException error) {
         var isLost = Support.HasStatus(error, 0, 401, 404, 429) && !Support.IsUnknownRoute(error);
@@ -162,10 +161,7 @@ namespace Grapevine {
       var query = cause == null || !(part is Registration) ? ""
         : "?failure=" + Uri.EscapeDataString($"threw {cause.GetType().Name}");
       try {
-        try { await Send("DELETE", path + query); }
-        catch (RefusedException older) when (older.Status == 400 && query != "") {
-          await Send("DELETE", path);
-        }
+        await Send("DELETE", path + query);
         part.IsDeleted = true;
       }
       catch (GrapevineException error) { Drop(error); } // That ends the part too.
@@ -227,7 +223,6 @@ namespace Grapevine {
 
     private async Task Restore(Json first, Connection connection) {
       (Id, stream) = (first["id"].Text, connection);
-      hasBatches = first["has_batches"].IsTrue;
       Heartbeat = new Heartbeat(first["heartbeat_ms"].Number);
       foreach (var part in parts.Values) {
         try { await Put(part); }
@@ -242,14 +237,11 @@ namespace Grapevine {
 
   /// <summary>Whether one stream still brings lines.</summary>
   internal sealed class Heartbeat {
-    private const int DefaultMs = 15000; // Older daemons do not announce their interval.
     private readonly long silenceMsMax;
     private long heardAtMs = (long)Deadline.NowMs;
     private volatile bool hasEnded;
 
-    public Heartbeat(long intervalMs) {
-      silenceMsMax = 3 * (intervalMs > 0 ? intervalMs : DefaultMs);
-    }
+    public Heartbeat(long intervalMs) { silenceMsMax = 3 * intervalMs; }
 
     public long HeardAtMs => Volatile.Read(ref heardAtMs);
     public bool IsSilent => hasEnded || Deadline.NowMs - HeardAtMs > silenceMsMax;

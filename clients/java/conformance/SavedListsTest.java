@@ -183,7 +183,7 @@ public final class SavedListsTest {
     if (method.equals("POST") && streamStatus == 200) {
       exchange.sendResponseHeaders(200, 0);
       stream = exchange.getResponseBody();
-      send("{'type':'session','id':'s'}");
+      send("{'type':'session','id':'s','heartbeat_ms':15000}");
       return;
     }
     if (method.equals("PUT") && lookupStatus == 200) {

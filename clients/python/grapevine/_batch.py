@@ -42,16 +42,9 @@ def read_entries(batch: bytes) -> Iterator[tuple[str, bytes]]:
         raise ValueError("the daemon has sent a malformed batch")
 
 
-def lacks_batches(error: Exception | None) -> bool:
-    return isinstance(error, Refused) and (
-        error.status == 409 or (error.status, error.field) == (404, "path")
-    )
-
-
 def needs_single_requests(error: Exception | None) -> bool:
     """A wrong event must cost only itself."""
-    is_wrong = isinstance(error, Refused) and error.status in (400, 403, 413, 422)
-    return is_wrong or lacks_batches(error)
+    return isinstance(error, Refused) and error.status in (400, 403, 413, 422)
 
 
 def ids_of(receipt: Json) -> list[str]:

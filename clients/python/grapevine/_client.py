@@ -147,9 +147,9 @@ class Client:
             "status": status,
             "checks": [check_body(each) for each in checks],
         }
-        # An older daemon refuses these fields.
-        newer = {"needs": needs, "policy": policy, "external": external}
-        wanted |= {key: value for key, value in newer.items() if value}
+        # Empty values are left out: the daemon has defaults for them.
+        optional = {"needs": needs, "policy": policy, "external": external}
+        wanted |= {key: value for key, value in optional.items() if value}
         self._session.add(registration := Registration(self._session, wanted))
         return registration
 

@@ -88,13 +88,10 @@ class FollowedKeys(Part):
             self._wait(self._is_answered, deadline)
             if not self._is_known:
                 raise self._problem or Unavailable(f"no keys have arrived: {session.trouble()}")
-        except BaseException as error:
+        except BaseException:
             session.end(self)
             if is_denial(session.failure):
                 self._refused()  # The session may have failed before it had this part.
-            if isinstance(error, Refused) and error.field == "path":
-                detail = "the daemon is too old to follow keys"
-                raise Refused(404, detail, "upgrade and restart it", "path") from None
             raise
 
     def _open_saved(self, saved: SavedKeys, deadline: Deadline, tolerates_oversize: bool) -> None:

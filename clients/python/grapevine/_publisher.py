@@ -6,7 +6,6 @@ import functools
 import os
 import sys
 import threading
-import time
 import weakref
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -24,7 +23,6 @@ BUFFER_BYTES_MAX = 1 << 20  # At the limit, `publish` waits.
 FAILURES_MAX = 1024  # At the limit, the last range grows, and counts as possibly sent.
 _BUSY_SECONDS_MAX = 60  # The daemon stops waiting for a slow member after 30.
 _BUSY_PAUSE_SECONDS = 0.02  # If the daemon names none.
-_SINGLY_SECONDS = 5  # An old daemon may have been upgraded by then.
 _CHILD_SECONDS_MAX = 4  # A lookup waits as long for a daemon that restarts.
 _IDLE_SECONDS = 1  # Then the thread ends, so that a dropped publisher can be collected.
 
@@ -96,7 +94,6 @@ class Publisher:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._is_closed = session.http.is_closed
-        self._singly_until = 0.0
         self.reset_after_fork()
         watch_forks(self)
         _publishers.add(weakref.ref(self, _publishers.discard))
@@ -207,13 +204,10 @@ class Publisher:
 
     def _send(self, batch: _batch.Batch, count: int) -> Exception | None:
         """Returns an error only if further events would wait in vain."""
-        if time.monotonic() >= self._singly_until:
-            error, is_away = self._post("batches", batch)
-            if not _batch.needs_single_requests(error):
-                self._settle(count, error)
-                return error if is_away else None
-            if _batch.lacks_batches(error):
-                self._singly_until = time.monotonic() + _SINGLY_SECONDS
+        error, is_away = self._post("batches", batch)
+        if not _batch.needs_single_requests(error):
+            self._settle(count, error)
+            return error if is_away else None
         for topic, payload in _batch.read_entries(batch):
             error, is_away = self._post("events", event_body(topic, payload))
             self._settle(1, error)

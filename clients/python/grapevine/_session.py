@@ -35,7 +35,7 @@ from ._values import Json
 from ._waiting import Cancellation, Deadline, Signal
 
 GRACE_SECONDS = 2  # A daemon that works answers within this time.
-_SILENCE_SECONDS_MAX = 45  # Three heartbeats of the oldest daemons.
+_SILENCE_SECONDS_MAX = 45  # Then the stream counts as lost.
 _LINE_BYTES_MAX = 64 << 20
 
 
@@ -136,7 +136,6 @@ class Session:
         self.has_waiting_parts = False  # Added while the daemon was away.
         self.shared: dict[Hashable, Part] = {}  # Open parts, by their keys.
         self._parts: dict[str, Part] = {}  # Also closed ones, until they are deleted.
-        self._is_exiting = False
         self._init_stream()
         watch_forks(self)
         _sessions.add(self)
@@ -147,7 +146,6 @@ class Session:
         self.changed = Signal(self.lock)
         self.id = ""  # Empty while there is no stream.
         self.fresh_until = 0.0
-        self._has_batches = False
         self._first_attempt_at = math.inf
         self.being_put: Part | None = None
         self.failure: Exception | None = None  # Why there is no stream.
@@ -297,7 +295,6 @@ class Session:
         """Deregisters all instances. The result waits for that."""
         check_for_fork()
         with self.lock:
-            self._is_exiting = True
             parts = [part for part in self._parts.values() if part._is_instance]
         deadline = self._end_all(parts, failure_of_process(), self.http.timeout)
         return lambda: self._wait_for_deletions(parts, deadline)
@@ -404,8 +401,7 @@ class Session:
                     break
                 item["events"], item["last"] = read_events(item, batch)
             if item["type"] == "session":
-                self._has_batches = item.get("has_batches", False)
-                fresh_seconds = 3 * item.get("heartbeat_ms", 15_000) / 1000
+                fresh_seconds = 3 * item["heartbeat_ms"] / 1000
                 self.fresh_until = time.monotonic() + fresh_seconds
                 self._restore(item["id"])
                 self._writer = start_thread("grapevine parts", lambda: self._write(stream))
@@ -455,7 +451,7 @@ class Session:
                 return
             part._attached_to, part._is_outdated, self.being_put = self.id, False, part
             path = f"sessions/{self.id}/{part._route}/{part._name}"
-            if self._has_batches and part._route == "subscriptions":
+            if part._route == "subscriptions":
                 path += "?batches=1"
         try:
             part._accepted(self.http.request_once("PUT", path, body, deadline))
@@ -483,13 +479,7 @@ class Session:
                 return
             path = f"sessions/{self.id}/parts/{part._name}"
         query = f"?failure={escape(part._failure)}" if part._failure and part._is_instance else ""
-        try:
-            self.http.request_once("DELETE", path + query, None, deadline)
-        except Refused as refused:
-            if not query or refused.status != 400:  # An older daemon does not know the key.
-                raise
-            if not self._is_exiting:  # The end of the connection makes it critical there.
-                self.http.request_once("DELETE", path, None, deadline)
+        self.http.request_once("DELETE", path + query, None, deadline)
         with self.lock:
             part._is_deleted = True
             self._parts.pop(part._name, None)

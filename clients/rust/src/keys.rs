@@ -69,14 +69,7 @@ impl Kind for Entries {
 impl Client {
     /// Waits for the present keys that begin with `prefix`, and keeps a copy of them current.
     pub fn follow(&self, prefix: &str) -> Result<FollowedKeys> {
-        FollowedKeys::open(self, prefix, self.deadline()).map_err(|error| match error {
-            Error::Refused(no) if no.field == "path" => Error::Refused(Refusal {
-                detail: "the daemon is too old to follow keys".into(),
-                cure: "upgrade and restart it".into(),
-                ..no
-            }),
-            other => other,
-        })
+        FollowedKeys::open(self, prefix, self.deadline())
     }
 
     /// Waits until the current copies of the key have this write or a newer one.

@@ -34,7 +34,6 @@ pub struct Link {
 pub struct Stream {
     pub id: String,
     pub socket: Weak<TcpStream>,
-    pub has_batches: bool,
     pub heartbeat: Duration,
     pub heard_at: Instant,
 }
@@ -63,7 +62,6 @@ pub struct SharedLookup {
 
 pub struct Job {
     pub session: String,
-    pub has_batches: bool,
     pub name: u64,
     pub ticket: u64,
     pub request: Request,
@@ -205,8 +203,7 @@ impl Link {
         if request.is_none() {
             self.finish(ticket);
         }
-        let Stream { ref id, has_batches, .. } = *self.stream.as_ref()?;
-        Some(Job { session: id.clone(), has_batches, name, ticket, request: request? })
+        Some(Job { session: self.stream.as_ref()?.id.clone(), name, ticket, request: request? })
     }
 
     pub fn finish(&mut self, ticket: u64) {

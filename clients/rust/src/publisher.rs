@@ -13,7 +13,6 @@ use std::{fmt, mem, ops::Range, time::Duration};
 const TOPIC_BYTES_MAX: usize = 128;
 const PAYLOAD_BYTES_MAX: usize = 1 << 20;
 const BUSY_TIME_MAX: Duration = Duration::from_secs(60); // The daemon waits 30 for a slow member.
-const SINGLES_TIME: Duration = Duration::from_secs(5); // Then an old daemon may have been upgraded.
 
 /// Publishes many events in order, from a buffer of 1 MiB. Dropping it flushes.
 pub struct Publisher {
@@ -27,7 +26,7 @@ impl Client {
         self.session().http.check_open()?;
         let (outbox, now) = (Arc::<Monitor<Outbox>>::default(), Deadline::after(Duration::ZERO));
         let session = self.session().clone();
-        let sender = Sender { session, outbox: outbox.clone(), singles_until: now, deadline: now };
+        let sender = Sender { session, outbox: outbox.clone(), deadline: now };
         spawn(move || sender.run())?;
         self.publishers().add(&outbox);
         Ok(Publisher { client: self.clone(), outbox })
@@ -128,7 +127,6 @@ impl Publishers {
 struct Sender {
     session: Arc<Session>,
     outbox: Arc<Monitor<Outbox>>,
-    singles_until: Deadline,
     deadline: Deadline, // Of the last request.
 }
 
@@ -147,13 +145,7 @@ impl Sender {
 
     /// Returns the number of the first event that has no outcome yet.
     fn send(&mut self, batch: Batch) -> u64 {
-        if !self.singles_until.is_over() {
-            return self.send_singly(batch);
-        }
         if let Err(error) = self.post("batches", "application/octet-stream", &batch.entries) {
-            if matches!(error.status(), Some(404 | 409)) {
-                self.singles_until = Deadline::after(SINGLES_TIME);
-            }
             match error.status() {
                 _ if self.is_general(&error) => return self.give_up(batch.numbers, error),
                 Some(400..=499) => return self.send_singly(batch),

@@ -17,7 +17,6 @@ use std::time::{Duration, Instant};
 use std::{mem, net::TcpStream};
 
 const SILENCE_MAX: Duration = Duration::from_secs(45); // Then the stream counts as lost.
-const OLD_HEARTBEAT: Duration = Duration::from_secs(15); // Of a daemon that does not state its own.
 const START_TIME_MAX: Duration = Duration::from_secs(2); // A hung daemon delays a start so long.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
@@ -119,7 +118,7 @@ impl Session {
 
     fn put(&self, job: &Job, route: &str, body: &Value) -> Result<()> {
         let Job { session, name, .. } = job;
-        let query = if job.has_batches && route == "subscriptions" { "?batches=1" } else { "" };
+        let query = if route == "subscriptions" { "?batches=1" } else { "" };
         let result =
             self.send("PUT", &format!("sessions/{session}/{route}/{name}{query}"), body.clone());
         let mut link = self.link.lock();
@@ -144,12 +143,8 @@ impl Session {
     }
 
     fn delete(&self, Job { session, name, .. }: &Job, failure: Option<&str>) -> Result<()> {
-        let path = format!("sessions/{session}/parts/{name}");
-        let delete = |path: &str| self.send("DELETE", path, Value::Null);
-        let result = failure.map(|reason| delete(&format!("{path}?failure={}", escape(reason))));
-        // An older daemon does not know that key.
-        let result = result.filter(|it| !matches!(it, Err(no) if no.status() == Some(400)));
-        result.unwrap_or_else(|| delete(&path))?;
+        let query = failure.map_or(String::new(), |reason| format!("?failure={}", escape(reason)));
+        self.send("DELETE", &format!("sessions/{session}/parts/{name}{query}"), Value::Null)?;
         self.link.lock().deleted(*name);
         Ok(())
     }
@@ -236,9 +231,9 @@ impl Session {
     fn restore(&self, item: &Value, socket: Weak<TcpStream>) -> Result<String> {
         let id = escape(item["id"].as_str().ok_or_else(|| unavailable("the session has no id"))?);
         let stated = item["heartbeat_ms"].as_u64().map(Duration::from_millis);
-        let heartbeat = stated.unwrap_or(OLD_HEARTBEAT).min(SILENCE_MAX);
-        let (has_batches, heard_at) = (item["has_batches"] == true, Instant::now());
-        let stream = Some(Stream { id: id.clone(), socket, has_batches, heartbeat, heard_at });
+        let stated = stated.ok_or_else(|| unavailable("the session has no heartbeat_ms"))?;
+        let (heartbeat, heard_at) = (stated.min(SILENCE_MAX), Instant::now());
+        let stream = Some(Stream { id: id.clone(), socket, heartbeat, heard_at });
         let done = self.link.update(|link| (!link.is_closed).then(|| link.set_stream(stream)));
         done.map(|()| id).ok_or(Error::Closed)
     }
@@ -250,7 +245,7 @@ fn read_entries(from: &mut impl Read, batch: &Value) -> io::Result<Vec<u8>> {
     from.read_exact(&mut bytes).map(|()| bytes)
 }
 
-/// A route that an older daemon lacks ends only the part.
+/// An unknown route ends only its part.
 fn ends_stream(error: &Error) -> bool {
     let is_unknown_route = matches!(error, Error::Refused(no) if no.field == "path");
     !is_unknown_route && matches!(error.status(), None | Some(401 | 404 | 429 | 500..))

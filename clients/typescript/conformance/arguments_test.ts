@@ -11,9 +11,11 @@ const saysWhatToPass = { name: "TypeError", message: /; pass / };
 async function contentThatWouldBeLostIsATypeError(): Promise<void> {
   await client.put("k", "old");
   const buffer = new ArrayBuffer(1);
-  const views = [new DataView(buffer), Float32Array.of(0.5)];
+  const views = [new DataView(buffer), Float32Array.of(0.5), Uint16Array.of(65)];
   const objects = [{ id: 7 }, new Date(), new Map([[1, 2]]), new URL("http://a/"), new Error("a")];
-  for (const data of [true, 42, null, ["a"], [256], buffer, ...objects, ...views] as never[]) {
+  const empty = [{}, [], new Map(), new ArrayBuffer(0)];
+  const lists = [["a"], [65], { 0: 65, length: 1 }];
+  for (const data of [true, 42, null, buffer, ...objects, ...views, ...empty, ...lists] as never[]) {
     await assert.rejects(client.put("k", data), saysWhatToPass);
     await assert.rejects(client.publish("t", data), saysWhatToPass);
     await assert.rejects(client.publisher().publish("t", data), saysWhatToPass);
@@ -34,10 +36,10 @@ async function contentThatWouldBeLostIsATypeError(): Promise<void> {
   }
 }
 
-async function otherFormsOfBytesStayValid(): Promise<void> {
+async function aBufferAndAnArrayOfAnotherRealmAreBytes(): Promise<void> {
   await using events = await client.subscribe("bytes");
   const foreign: unknown = runInNewContext("Uint8Array.of(65)");
-  for (const data of [[65], { 0: 65, length: 1 }, Uint16Array.of(65), foreign] as never[]) {
+  for (const data of [Buffer.from("A"), foreign] as never[]) {
     await client.publish("bytes", data);
     assert.equal(((await events.next()).value as Event).text, "A");
   }
@@ -50,5 +52,5 @@ async function anArrayMeansThoseTopics(): Promise<void> {
 }
 
 await contentThatWouldBeLostIsATypeError();
-await otherFormsOfBytesStayValid();
+await aBufferAndAnArrayOfAnotherRealmAreBytes();
 await anArrayMeansThoseTopics();

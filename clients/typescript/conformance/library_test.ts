@@ -71,7 +71,7 @@ async function signalsEndRequestsWithoutAnswer(): Promise<void> {
   // The application does not get an aborted registration, so the library must delete it.
   await using client = new Client(options);
   const put = request().then((stream) => {
-    stream.write('data: {"type": "session", "id": "s"}\n');
+    stream.write('data: {"type": "session", "id": "s", "heartbeat_ms": 15000}\n');
     return request();
   });
   await expectAbort((o) => client.register({ name: "web" }, o), put);
@@ -197,7 +197,7 @@ function expectNoCycle(file: string, above: string[] = []): void {
 }
 
 expectNoCycle(createRequire(import.meta.url).resolve("grapevine-client"));
-await import("./releases_test.js");
+await import("./types_test.js");
 await import("./publishing_test.js");
 await import("./arguments_test.js");
 await import("./outage_test.js");

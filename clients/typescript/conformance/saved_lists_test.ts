@@ -19,7 +19,7 @@ const daemon = createServer(({ method, url, socket }, response) => {
   if (status) return response.writeHead(status).end();
   if (method === "POST") {
     stream = response;
-    return send({ type: "session", id: "s" });
+    return send({ type: "session", id: "s", heartbeat_ms: 15_000 });
   }
   if (method === "PUT") {
     const subscription = url!.split("/").pop();

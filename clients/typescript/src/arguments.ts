@@ -4,7 +4,6 @@ import type { Filter } from "./values.js";
 
 /** Unlike `instanceof`, this also works for values of another realm, such as a test's sandbox. */
 const kindOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1);
-const isByte = (value: unknown) => typeof value === "number" && value === (value & 255);
 
 export function wrongType(given: unknown, wanted: string): TypeError {
   return new TypeError(`got a value of the type ${kindOf(given)}; pass ${wanted}`);
@@ -15,36 +14,12 @@ export function wrongData(given: unknown): TypeError {
   return wrongType(given, `a string or Uint8Array, such as ${examples}`);
 }
 
-/** A class with methods or getters can have private content, so its instances are not blank. */
-function isBlank(object: object | null): boolean {
-  if (!object || Object.hasOwn(object, "isPrototypeOf")) return true;
-  const isUnset = (key: string | symbol) => {
-    const property = Object.getOwnPropertyDescriptor(object, key)!;
-    return key === "constructor"
-      ? !property.enumerable
-      : !property.get && property.value === undefined;
-  };
-  return Reflect.ownKeys(object).every(isUnset) && isBlank(Object.getPrototypeOf(object) as object);
-}
+/** `kindOf` would be too slow for each event of a publisher. */
+export const isBytes = (data: Uint8Array): boolean => data?.BYTES_PER_ELEMENT === 1;
 
-/** Whether an empty payload loses nothing of the value, as for `{}` or `[]`. */
-export function isEmpty(value: unknown): boolean {
-  if (typeof value !== "object" || !value) return false;
-  if (Array.isArray(value)) return !Object.keys(value).length;
-  const kind = kindOf(value);
-  if (kind === "Map" || kind === "Set") return !(value as Set<unknown>).size;
-  if (kind === "ArrayBuffer" || kind === "DataView") return !(value as ArrayBuffer).byteLength;
-  return isBlank(value);
-}
-
-/** Also accepts empty values, and other collections whose elements are all bytes. */
 export function checkBytes(data: Uint8Array): Uint8Array {
-  if (data?.BYTES_PER_ELEMENT === 1) return data;
-  if (isEmpty(data)) return new Uint8Array();
-  const isCollection = !!data?.[Symbol.iterator] || (isByte(data?.[0]) && data.length > 0);
-  const elements = isCollection ? Array.from(data) : undefined;
-  if (!elements?.every(isByte)) throw wrongData(data);
-  return Uint8Array.from(elements);
+  if (!isBytes(data)) throw wrongData(data);
+  return data;
 }
 
 /** Encodes a key or a name for a URL. */

@@ -1,5 +1,5 @@
 // The format of batches and their limits, as in docs/reference/batches.md.
-import { wrongData } from "./arguments.js";
+import { isBytes, wrongData } from "./arguments.js";
 import { Refused } from "./errors.js";
 import type { Data, Event } from "./values.js";
 import { decoder, encoder, type WireBatch } from "./wire.js";
@@ -26,7 +26,7 @@ export function borrowBytes(data: Data): Uint8Array {
 
 /** Why the event cannot be in a batch. */
 export function entryError(topic: Uint8Array, payload: Uint8Array): Error | undefined {
-  if (payload?.BYTES_PER_ELEMENT !== 1) return wrongData(payload);
+  if (!isBytes(payload)) return wrongData(payload);
   if (topic.length <= TOPIC_BYTES_MAX && payload.length <= PAYLOAD_BYTES_MAX) return undefined;
   const sizes = `the topic has ${topic.length} bytes and the payload ${payload.length}`;
   return new RangeError(`${sizes}; use at most ${TOPIC_BYTES_MAX} and ${PAYLOAD_BYTES_MAX}`);
@@ -40,15 +40,9 @@ export function fitsBatch(count: number, bytes: number): boolean {
   return count <= BATCH_EVENTS_MAX && bytes <= BATCH_BYTES_MAX;
 }
 
-export function lacksBatches(error: unknown): boolean {
-  if (!(error instanceof Refused)) return false;
-  return error.status === 409 || (error.status === 404 && error.field === "path");
-}
-
 /** A wrong event must cost only itself. */
 export function needsSingleRequests(error: unknown): boolean {
-  const isWrong = error instanceof Refused && [400, 403, 413, 422].includes(error.status);
-  return isWrong || lacksBatches(error);
+  return error instanceof Refused && [400, 403, 413, 422].includes(error.status);
 }
 
 export function idsOf({ publisher, epoch, runs }: Receipt): string[] {

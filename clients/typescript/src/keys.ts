@@ -78,13 +78,7 @@ export class FollowedKeys extends Part {
         await this.until(() => this.#isKnown || this.#isRefused, msUntil(deadline), signal);
       }
     } catch (error) {
-      if (!(error instanceof Refused && error.field === "path")) this.abandon(error);
-      throw new Refused(
-        404,
-        "the daemon is too old to follow keys",
-        "upgrade and restart it",
-        "path",
-      );
+      this.abandon(error);
     }
     const isTolerated = !!options?.toleratesOversize && this.#problem?.status === 422;
     const canBegin = !this.error && (!this.#isRefused || isTolerated);

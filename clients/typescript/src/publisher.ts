@@ -3,7 +3,6 @@ import {
   entryBytes,
   entryError,
   fitsBatch,
-  lacksBatches,
   needsSingleRequests,
   OutgoingBatch,
   readEntries,
@@ -18,7 +17,6 @@ import { encoder, eventBody } from "./wire.js";
 
 const BUFFER_BYTES_MAX = 1 << 20; // At the limit, `publish` waits.
 const BUSY_MS_MAX = 60_000; // The daemon stops waiting for a slow member after 30 seconds.
-const SINGLY_MS = 5000; // An old daemon may have been upgraded by then.
 const TURN_MS_MAX = 1; // For so long, a loop that awaits only `publish` holds up all I/O.
 const READY = Promise.resolve();
 
@@ -37,7 +35,6 @@ export class Publisher extends Closable {
   #failures: PublishFailure[] = [];
   #isSending = false;
   #isClosed = false;
-  #singlyUntil = 0;
   #turnEndsAt = 0;
   #pause?: Promise<void>;
   #topic = { text: "", bytes: encoder.encode("") };
@@ -112,13 +109,10 @@ export class Publisher extends Closable {
   }
 
   async #send(batch: OutgoingBatch): Promise<Outcome> {
-    if (performance.now() >= this.#singlyUntil) {
-      const outcome = await this.#post("batches", batch);
-      if (!needsSingleRequests(outcome.error)) {
-        this.#settle(batch.count, outcome.error);
-        return outcome;
-      }
-      if (lacksBatches(outcome.error)) this.#singlyUntil = performance.now() + SINGLY_MS;
+    const whole = await this.#post("batches", batch);
+    if (!needsSingleRequests(whole.error)) {
+      this.#settle(batch.count, whole.error);
+      return whole;
     }
     for (const [topic, payload] of readEntries(batch.bytes)) {
       const outcome = await this.#post("events", eventBody(topic, payload));

@@ -22,7 +22,7 @@ export class Registration extends Part {
     super(session, "registrations", {
       ...rest,
       checks: service.checks?.map(checkBody),
-      // An older daemon refuses these fields.
+      // Empty values are left out: the daemon has defaults for them.
       ...(policy && { policy }),
       ...(external && { external }),
     });
@@ -53,16 +53,7 @@ export class Registration extends Part {
    *
    * With a number it waits so many milliseconds and asks nobody. An abort ends only the waiting:
    * the instance still leaves the lists.
-   *
-   * `Result` is inferred. It lets code written for 0.2 use the promise as a `Promise<void>`.
    */
-  drain<Result extends DrainResult | void = DrainResult>(
-    wait?: DrainWait,
-    options?: Abortable,
-  ): Promise<Result>;
-  // No call selects this form. It accepts the test doubles of both 0.2 and 0.3.
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any
-  drain(wait?: DrainWait, options?: Abortable): Promise<any>;
   drain(wait: DrainWait = {}, { signal }: Abortable = {}): Promise<DrainResult> {
     if (typeof wait === "number") return this.#drain(Math.max(wait, ANSWER_MS), signal, wait);
     return this.#drain(Math.min(wait.timeoutMs ?? 30_000, CONFIRM_MS_MAX), signal ?? wait.signal);

@@ -16,8 +16,7 @@ import {
 } from "./waiting.js";
 import type { WireItem } from "./wire.js";
 
-const HEARTBEAT_MS = 15_000; // Of a daemon that does not state its own.
-const SILENCE_MS_MAX = 3 * HEARTBEAT_MS;
+const SILENCE_MS_MAX = 45_000; // Then the stream counts as lost.
 const RENEWAL_MS = 100; // A new timer for each piece of the stream would delay its items.
 const FIRST_ATTEMPT_MS = 2000; // A daemon that hangs must not hold up the start of an application.
 
@@ -96,10 +95,9 @@ export class Session {
   #abort?: AbortController;
   #failure?: Error;
   #isReady = false;
-  #hasBatches = false;
   #startedAt?: number;
   #heardAt = 0;
-  #heartbeatMs = HEARTBEAT_MS;
+  #staleAfterMs = SILENCE_MS_MAX;
   #forgetExit?: () => void;
 
   constructor(
@@ -109,7 +107,7 @@ export class Session {
 
   /** The stream stays open meanwhile, because its end would count as a crash. */
   get isSilent(): boolean {
-    return performance.now() - this.#heardAt > 3 * this.#heartbeatMs;
+    return performance.now() - this.#heardAt > this.#staleAfterMs;
   }
 
   get parts(): Part[] {
@@ -241,7 +239,7 @@ export class Session {
     if (!body) return;
     part.attachedTo = this.id;
     try {
-      const query = this.#hasBatches && part.route === "subscriptions" ? "?batches=1" : "";
+      const query = part.route === "subscriptions" ? "?batches=1" : "";
       const path = `${part.route}/${part.name}${query}`;
       const answer = await this.#request<{ cursor: string }>("PUT", path, body);
       part.accepted?.(answer);
@@ -344,8 +342,7 @@ export class Session {
     for (let item; (item = items.next().value); ) {
       if (item.type === "session") {
         const { id } = item;
-        this.#hasBatches = item.has_batches ?? false;
-        this.#heartbeatMs = item.heartbeat_ms ?? HEARTBEAT_MS;
+        this.#staleAfterMs = 3 * item.heartbeat_ms;
         return this.#inOrder(() => this.#restore(id)).then(() => this.#deliver(items));
       }
       if (item.type === "ended") {

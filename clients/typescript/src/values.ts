@@ -121,13 +121,10 @@ export interface DrainResult {
 
 export interface Instance
   extends Required<Omit<Service, "status" | "checks" | "needs" | "policy" | "external">> {
-  /* eslint-disable @typescript-eslint/no-explicit-any -- The library always sets these strings.
-     Literals written for 0.2 lack them, and code written for 0.3 reads them without a check. */
   /** Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address. */
-  endpoint?: any;
+  endpoint: string;
   /** Such as http://[fd00::7]:80, without a path. A zone id is escaped as in RFC 6874. */
-  url?: any;
-  /* eslint-enable @typescript-eslint/no-explicit-any */
+  url: string;
   status: string;
   is_available: boolean;
   /** By this host. Only `owner` returns such an instance. */
@@ -138,11 +135,7 @@ export interface Instance
   rtt_us?: number;
 }
 
-/** An instance that the library has made. */
-export interface ListedInstance extends Instance {
-  endpoint: string;
-  url: string;
-}
+export type ListedInstance = Instance;
 
 export interface Member {
   id: string;

@@ -27,8 +27,7 @@ export class Will extends Part {
   }
 
   override refused(refusal: Refused): void {
-    const isOldDaemon = refusal.status === 404 && refusal.field === "path";
-    if (!isOldDaemon) this.session.onError(refusal);
+    this.session.onError(refusal);
     this.onConnected();
   }
 

@@ -1,5 +1,5 @@
 // The daemon's JSON, where it differs from what applications get.
-import { checkBytes, isEmpty, wrongData } from "./arguments.js";
+import { checkBytes } from "./arguments.js";
 import type {
   Check,
   Data,
@@ -30,7 +30,7 @@ export type WireItem = { subscription?: string; cursor?: string; cause?: string 
   | { type: "record"; member: string; changes: WireValue[] }
   | { type: "state"; key: string; entry: WireEntry | null }
   | { type: "state_reload" | "ended"; reason: string }
-  | { type: "session"; id: string; heartbeat_ms?: number; has_batches?: boolean }
+  | { type: "session"; id: string; heartbeat_ms: number }
   | WireBatch
   | { type: "instances"; is_whole: boolean; changed: WireInstance[]; removed: string[] }
   | { type: "keys"; is_whole: boolean; changed: WireEntry[]; removed: string[] }
@@ -62,8 +62,6 @@ export function joinBytes(pieces: Uint8Array[]): Uint8Array {
 }
 
 export function toBase64(data: Data): string {
-  if (typeof data !== "string" && !ArrayBuffer.isView(data) && !isEmpty(data))
-    throw wrongData(data);
   const bytes = typeof data === "string" ? encodeBriefly(data) : checkBytes(data);
   if (NodeBuffer)
     return NodeBuffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");

@@ -436,9 +436,6 @@ follow(Client, Prefix) -> follow(Client, Prefix, #{}).
 follow(Client, Prefix, Options) ->
     Kind = #{route => keys, keys => grapevine_keys:new()},
     case add_part(Client, Kind, Options#{prefix => Prefix}) of
-        {error, {refused, #{field := <<"path">>} = Why}} ->
-            Detail = <<"the daemon is too old to follow keys">>,
-            {error, {refused, Why#{detail := Detail, cure := <<"upgrade and restart it">>}}};
         {error, timeout} ->
             Text = "no keys have arrived; check that the daemon runs",
             {error, grapevine_values:unavailable(Text, [])};

@@ -32,7 +32,6 @@
     busy = #{} :: #{pid() => task()},
     stream = unused :: unused | waiting | pid(),
     session = none :: binary() | none,
-    has_batches = false :: boolean(),
     publishers = [] :: [pid()],
     freshness = none :: grapevine_list:stream() | none,
     failure = none :: grapevine:error() | none,
@@ -259,14 +258,13 @@ done({query, _}, _, State) -> State.
 
 %% The stream
 
-take({session, #{type := session, id := Id, heartbeat_ms := Heartbeat} = Item}, State) ->
+take({session, #{type := session, id := Id, heartbeat_ms := Heartbeat}}, State) ->
     #state{parts = Parts, jobs = Jobs} = State,
     {Ready, Others} = lists:partition(fun({What, _, _}) -> What =:= ready end, Jobs),
     % A restarted daemon still lists a draining instance. It is put first, and then deleted.
     Leaving = [{leave, Name, none} || {Name, #{is_leaving := true}} <- maps:to_list(Parts)],
     Opened = State#state{
         session = Id, is_tried = true, freshness = grapevine_list:new_stream(Heartbeat),
-        has_batches = map_get(has_batches, Item) =:= true,
         is_unreachable = false, jobs = [Job || {What, _, _} = Job <- Others, What =/= leave]
     },
     Restore = fun(Name, Part, Acc) -> settle(Name, Part#{is_put := false}, Acc) end,
@@ -519,7 +517,7 @@ run({_, Name, _} = Job, State) ->
         none -> conclude(Job, State);
         Body ->
             #{route := Route} = Part,
-            Query = ["?batches=1" || Route =:= subscriptions, State#state.has_batches],
+            Query = ["?batches=1" || Route =:= subscriptions],
             Path = [atom_to_binary(Route), $/, Name, Query],
             Next = store(Name, Part#{is_put := true}, State),
             send(Job, <<"PUT">>, Path, grapevine_json:encode(Body), Next)
@@ -533,9 +531,6 @@ job_done({leave, Name, _}, {ok, _}, _, State) when is_map_key(Name, State#state.
     settle(Name, (map_get(Name, State#state.parts))#{is_deleted := true}, State);
 job_done({_, Name, _} = Job, {ok, Answer}, _, State) ->
     conclude(Job, update(Name, fun(Part) -> grapevine_part:accepted(Answer, Part) end, State));
-job_done({{delete, [[_ | _]]}, Name, From}, {error, {refused, #{status := 400}}}, _, State) ->
-    % An older daemon does not know `failure'.
-    State#state{jobs = [{{delete, []}, Name, From} | State#state.jobs]};
 job_done({What, _, _} = Job, {error, {refused, #{status := Status}} = Error}, _, State) when
     What =:= add orelse What =:= put, Status < 500, Status =/= 401, Status =/= 404, Status =/= 429
 ->
@@ -543,7 +538,7 @@ job_done({What, _, _} = Job, {error, {refused, #{status := Status}} = Error}, _,
 job_done({What, _, _} = Job, {error, {refused, #{field := <<"path">>}} = Error}, _, State) when
     What =:= add; What =:= put
 ->
-    % An older daemon lacks the route.
+    % An unknown route ends only its part.
     refuse(Job, Error, State);
 job_done(Job, {error, Error}, Session, #state{session = Session} = State) ->
     conclude(Job, drop(Error, State));

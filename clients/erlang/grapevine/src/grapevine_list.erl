@@ -62,8 +62,7 @@ past_time() ->
 delete(#{table := Table, name := Name, available := Keys}) ->
     lists:foreach(fun(Row) -> ets:delete(Table, Row) end, [Name | [{Name, Key} || Key <- Keys]]).
 
--spec new_stream(HeartbeatMs :: pos_integer() | undefined) -> stream().
-new_stream(undefined) -> new_stream(15000);
+-spec new_stream(HeartbeatMs :: non_neg_integer()) -> stream().
 new_stream(HeartbeatMs) ->
     Stream = {atomics:new(2, []), 3 * HeartbeatMs},
     heard(Stream),
@@ -72,7 +71,7 @@ new_stream(HeartbeatMs) ->
 %% For a saved list, which is stale from the start.
 -spec ended_stream() -> stream().
 ended_stream() ->
-    Stream = new_stream(undefined),
+    Stream = new_stream(0),
     end_stream(Stream),
     Stream.
 

@@ -15,8 +15,6 @@
 
 % The daemon waits 30 seconds for a slow member.
 -define(BUSY_MS_MAX, 60000).
-% Then an old daemon may have been upgraded.
--define(SINGLES_MS, 5000).
 
 -record(sender, {publisher :: pid(), post :: post(), timeout :: pos_integer()}).
 
@@ -25,7 +23,7 @@ start_link(Post, Timeout) ->
     Sender = #sender{publisher = self(), post = Post, timeout = Timeout},
     proc_lib:spawn_link(fun() ->
         _ = monitor(process, Sender#sender.publisher),
-        loop(now_ms(), Sender)
+        loop(Sender)
     end).
 
 -spec send(pid(), First :: non_neg_integer(), Count :: pos_integer(), Entries :: binary()) -> ok.
@@ -33,27 +31,17 @@ send(Pid, First, Count, Entries) ->
     Pid ! {send, First, First + Count - 1, Entries},
     ok.
 
-loop(SinglesUntil, #sender{publisher = Publisher} = Sender) ->
+loop(#sender{publisher = Publisher} = Sender) ->
     receive
         {send, First, Last, Entries} ->
-            Outcome =
-                case now_ms() < SinglesUntil of
-                    true -> untried;
-                    false -> post(<<"batches">>, {binary, Entries}, Sender)
-                end,
+            Outcome = post(<<"batches">>, {binary, Entries}, Sender),
             Publisher ! finish(Outcome, First, Last, Entries, Sender),
-            loop(singles_until(Outcome, SinglesUntil), Sender);
+            loop(Sender);
         {'DOWN', _, process, Publisher, _} -> ok
     end.
 
-singles_until({_, {refused, #{status := Status}}}, _) when Status =:= 404; Status =:= 409 ->
-    now_ms() + ?SINGLES_MS;
-singles_until(_, Old) -> Old.
-
-finish(untried, First, _, Entries, Sender) ->
+finish({failed, {refused, #{status := Status}}}, First, _, Entries, Sender) when Status < 500 ->
     singly(grapevine_batch:split(Entries), {sent, First}, Sender);
-finish({failed, {refused, #{status := Status}}}, First, Last, Entries, Sender) when Status < 500 ->
-    finish(untried, First, Last, Entries, Sender);
 finish(Outcome, First, Last, _, Sender) -> report(Outcome, First, Last, Sender).
 
 singly([{Topic, Payload} | Rest], {sent, Number}, Sender) ->

@@ -46,7 +46,7 @@ item(<<"query">>, #{<<"query">> := #{<<"id">> := Id, <<"from">> := #{<<"name">> 
     #{type => query, id => Id, sender => From, payload => bytes(<<"payload">>, Q)};
 item(Type, Json) ->
     Others = [session, ended, position, paused, drain, removed],
-    Known = read([id, reason, heartbeat_ms, has_batches], Json),
+    Known = read([id, reason, heartbeat_ms], Json),
     Known#{type => word(Type, Others), is_hidden => true}.
 
 -spec member(object()) -> grapevine:member().

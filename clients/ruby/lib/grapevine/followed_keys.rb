@@ -14,11 +14,6 @@ module Grapevine
       @current = nil # Replaced, never changed.
       wait_for_values(session.http.deadline)
       is_open = true
-    rescue Refused => e
-      raise unless e.field == 'path'
-
-      raise Refused.new(404, { 'detail' => 'the daemon is too old to follow keys',
-                               'cure' => 'upgrade and restart it', 'field' => 'path' })
     ensure
       session.finish(self) if link && !is_open
     end

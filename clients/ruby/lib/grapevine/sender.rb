@@ -4,26 +4,22 @@ module Grapevine
   # The requests of a publisher. One thread uses it.
   class Sender
     BUSY_SECONDS_MAX = 60 # The daemon waits 30 for a slow member.
-    SINGLES_SECONDS = 5 # Then an old daemon may have been upgraded.
 
     # The block gets each PublishFailure.
     def initialize(session, &on_failure)
       @session = session
       @http = session.http
       @on_failure = on_failure
-      @singles_until = Support.now
     end
 
     # Sends the entries, which have the numbers from `first` on. It stops at a failure that each
     # later request would have too, and returns that; otherwise nil.
     def deliver(first, entries)
-      return deliver_singly(first, entries) if Support.now < @singles_until
       return unless (error = post('batches', Http::Binary.new(entries.join)))
 
-      if error.is_a?(Refused) && error.status < 500 && !general?(error)
-        @singles_until = Support.deadline(SINGLES_SECONDS) if [404, 409].include?(error.status)
-        return deliver_singly(first, entries)
-      end
+      is_wrong = error.is_a?(Refused) && error.status < 500 && !general?(error)
+      return deliver_singly(first, entries) if is_wrong
+
       report(first, first + entries.size - 1, error)
     end
 

@@ -4,7 +4,7 @@ module Grapevine
   # The I/O of a Session. One thread reads the stream and opens it again after each failure.
   # Another sends the requests about parts in order.
   class Stream
-    SILENCE_SECONDS_MAX = 45 # Three heartbeats of the oldest daemons.
+    SILENCE_SECONDS_MAX = 45 # Then the stream counts as lost.
 
     def initialize(session)
       @session = session
@@ -52,8 +52,7 @@ module Grapevine
     def dispatch(item, connection)
       case item['type']
       when 'session'
-        @fresh_seconds = 3 * item.fetch('heartbeat_ms', 15_000) / 1000.0
-        @has_batches = item['has_batches']
+        @fresh_seconds = 3 * item.fetch('heartbeat_ms') / 1000.0
         @session.restore(item['id'])
         @writer = Support.thread('grapevine parts') { write(connection) }
       when 'ended' then raise Unavailable, "the daemon has ended the stream: #{item['reason']}"
@@ -65,7 +64,7 @@ module Grapevine
       loop do
         part = @session.next_due { @failures = 0 }
         put(part)
-        delete(part, part.link.failure) if part.closed? && @session.has?(part)
+        delete(part) if part.closed? && @session.has?(part)
       end
     rescue StandardError => e
       @writer_error = e
@@ -75,7 +74,7 @@ module Grapevine
     def put(part)
       return unless (body = part.claim)
 
-      query = '?batches=1' if @has_batches && part.is_a?(Subscription)
+      query = '?batches=1' if part.is_a?(Subscription)
       answer = request('PUT', "#{part.route}/#{part.link.name}#{query}", body)
     rescue Refused => e
       raise if e.status >= 500 || ([401, 404, 429].include?(e.status) && e.field != 'path')
@@ -91,15 +90,13 @@ module Grapevine
       part.accept(answer)
     end
 
-    def delete(part, failure)
-      query = "?failure=#{Support.escape(failure)}" if failure
+    def delete(part)
+      query = "?failure=#{Support.escape(part.link.failure)}" if part.link.failure
       request('DELETE', "parts/#{part.link.name}#{query}")
       @session.change do
         part.link.is_deleted = true
         @session.forget(part)
       end
-    rescue Refused => e
-      failure && e.status == 400 ? delete(part, nil) : raise # An older daemon lacks the key.
     end
 
     # A short timeout of the client must not end the stream, and crash its instances.

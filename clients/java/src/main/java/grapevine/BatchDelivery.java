@@ -27,13 +27,11 @@ final class BatchDelivery {
 
   void send(EventBatch batch, long first) {
     long last = first + batch.count() - 1;
-    if (routes.hasBatches()) {
-      RuntimeException error = post("batches", batch);
-      if (error == null) return;
-      if (!(error instanceof Refused refused && routes.fallBack(refused))) {
-        fail(first, last, error);
-        return;
-      }
+    RuntimeException failure = post("batches", batch);
+    if (failure == null) return;
+    if (!EventRoutes.needsSingleRequests(failure)) {
+      fail(first, last, failure);
+      return;
     }
     for (long number = first; number <= last; number++) {
       var body = EventRoutes.bodyOf(batch.nextTopic(), batch.payload(), List.of());

@@ -6,12 +6,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** What all ways of publishing share: the request of one event, and whether batches work. */
+/** What all ways of publishing share: the request of one event. */
 final class EventRoutes {
-  private static final Duration SINGLY_TIME = Duration.ofSeconds(5); // Nothing special in it.
   final Http http;
   private final Session session;
-  private volatile TimeLimit singly = TimeLimit.after(Duration.ZERO);
 
   EventRoutes(Session session) {
     this.session = session;
@@ -37,15 +35,8 @@ final class EventRoutes {
     return session.hasWaitingParts;
   }
 
-  boolean hasBatches() {
-    return singly.isOver();
-  }
-
-  /** Takes the refusal of a batch. True if its events should be sent singly. */
-  boolean fallBack(Refused refused) {
-    boolean isOld =
-        refused.status == 409 || (refused.status == 404 && refused.field.equals("path"));
-    if (isOld) singly = TimeLimit.after(SINGLY_TIME);
-    return isOld || Set.of(400, 403, 413, 422).contains(refused.status);
+  /** For the failure of a batch: a wrong event must cost only itself. */
+  static boolean needsSingleRequests(Exception error) {
+    return error instanceof Refused refused && Set.of(400, 403, 413, 422).contains(refused.status);
   }
 }

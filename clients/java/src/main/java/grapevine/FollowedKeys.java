@@ -135,9 +135,7 @@ public final class FollowedKeys extends Part {
       throw new Unavailable("no keys have arrived", session.failure, false);
     } catch (GrapevineException failure) {
       session.remove(this);
-      if (!(failure instanceof Refused refused && refused.field.equals("path"))) throw failure;
-      throw new Refused(
-          404, "the daemon is too old to follow keys", "upgrade and restart it", "path");
+      throw failure;
     }
   }
 

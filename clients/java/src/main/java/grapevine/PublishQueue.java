@@ -139,7 +139,7 @@ final class PublishQueue {
     var taken = new ArrayList<Call>();
     boolean isReady =
         lastFailure == null && !routes.http.isClosed && !routes.hasWaitingSubscriptions();
-    if (isReady && routes.hasBatches()) {
+    if (isReady) {
       for (Call call : calls) {
         if (!call.mayJoinBatch || call.limit.isOver()) break;
         if (!batch.add(call.topicBytes, call.payload)) break;
@@ -178,7 +178,7 @@ final class PublishQueue {
       taken.forEach(calls::remove);
       return true;
     }
-    boolean isSingly = lastFailure instanceof Refused refused && routes.fallBack(refused);
+    boolean isSingly = EventRoutes.needsSingleRequests(lastFailure);
     for (Call call : taken) {
       call.stage = Stage.WAITING;
       call.mayJoinBatch = !isSingly;

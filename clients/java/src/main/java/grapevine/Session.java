@@ -21,7 +21,6 @@ import java.util.function.BooleanSupplier;
  */
 final class Session {
   private static final Duration SILENCE_MAX = Duration.ofSeconds(45);
-  private static final long HEARTBEAT_MS_DEFAULT = 15_000; // Of daemons that name none.
   private static final long JOIN_MS_MAX = 5000; // Nothing special in this value.
   static final Duration ANSWER_TIME = Duration.ofSeconds(2); // Enough for a daemon that works.
   final Http http;
@@ -30,7 +29,6 @@ final class Session {
   volatile boolean hasWaitingParts; // Added while the daemon was away.
   private final Map<String, Part> parts = new ConcurrentHashMap<>();
   private volatile InputStream stream;
-  private volatile boolean hasBatches;
   private Thread reader;
   private Thread writer;
   private final PartQueue queue = new PartQueue();
@@ -267,7 +265,7 @@ final class Session {
     }
     Json answer = new Json(null);
     try {
-      String query = hasBatches && part instanceof Subscription ? "?batches=1" : "";
+      String query = part instanceof Subscription ? "?batches=1" : "";
       answer = change("PUT", streamId + "/" + part.route + "/" + part.name + query, body);
       part.acceptedIn = streamId;
     } catch (Refused refused) {
@@ -357,7 +355,6 @@ final class Session {
       }
       if (part instanceof ServiceList) wakeCallers();
     } else if (item.text("type").equals("session")) {
-      hasBatches = item.is("has_batches");
       restore(item.text("id"), item.number("heartbeat_ms"));
     } else if (item.text("type").equals("ended")) {
       throw new Unavailable("the daemon has ended the stream: " + item.text("reason"));
@@ -366,8 +363,7 @@ final class Session {
 
   private synchronized void restore(String newId, long heartbeatMs) {
     if (http.isClosed) throw new Closed();
-    staleAfterNanos =
-        TimeUnit.MILLISECONDS.toNanos(3 * (heartbeatMs > 0 ? heartbeatMs : HEARTBEAT_MS_DEFAULT));
+    staleAfterNanos = TimeUnit.MILLISECONDS.toNanos(3 * heartbeatMs);
     id = newId;
     failure = null;
     isStreamRefused = false;

@@ -156,7 +156,7 @@ object Entry {
       with Payload
   final case class Counter(key: String, version: String, count: Long) extends Entry
   final case class Elements(key: String, version: String, elements: Set[String]) extends Entry {
-    // It is no parameter, so that patterns with three fields still compile.
+    // It is no parameter, so that a pattern has three fields, as for the other entries.
     private[scaladsl] var unlisted = 0L
 
     /** Of all elements. Writes and subscriptions list only 1,024 of them. */
