@@ -34,7 +34,7 @@ from ._values import (
     read_record,
     to_base64,
 )
-from ._waiting import Deadline, Steps, run_blocking, task_call
+from ._waiting import TO_THREAD, Deadline, Steps, run_blocking, task_call
 
 
 class Client:
@@ -265,7 +265,7 @@ class Client:
     def _get(self, key: str, deadline: Deadline) -> Steps[Entry | None]:
         data = yield from self._on_key_steps("GET", f"state/{escape(key)}", deadline)
         if data and data.get("element_count"):  # A set can have further pages.
-            yield None
+            yield TO_THREAD
         return self._whole(data, deadline)
 
     def _whole(self, data: Json | None, deadline: Deadline) -> Entry | None:

@@ -17,7 +17,7 @@ from ._errors import Closed, Error, Refused, Unavailable, log
 from ._fork import check_for_fork, start_thread, watch_forks
 from ._session import Session
 from ._values import Json, to_base64
-from ._waiting import Deadline, Signal, Steps, run_blocking
+from ._waiting import TO_THREAD, Deadline, Signal, Steps, run_blocking
 
 BUFFER_BYTES_MAX = 1 << 20  # At the limit, `publish` waits.
 FAILURES_MAX = 1024  # At the limit, the last range grows, and counts as possibly sent.
@@ -82,7 +82,7 @@ def publish_one(session: Session, body: Json, deadline: Deadline) -> str:
 
 def publish_steps(session: Session, body: Json, deadline: Deadline) -> Steps[str]:
     if session.has_waiting_parts:
-        yield None
+        yield TO_THREAD
         wait_for_subscriptions(session, deadline)
     receipt = yield from session.http.request_steps("POST", "events", body, deadline)
     return str(receipt["id"])
