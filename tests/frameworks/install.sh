@@ -2,7 +2,7 @@
 # install.sh node|python|go|java current|oldest FOLDER: installs a library as its users do, with the
 # frameworks and the programs of the guide and of these tests. With the current frameworks, the
 # library comes from a built package. With the oldest, it comes from a git URL if its language
-# allows that.
+# allows that. PREVIOUS_RELEASE names the commit of that release.
 set -euo pipefail
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 ROOT=${HERE%/*/*}
@@ -42,18 +42,18 @@ install_node() {
     # The other application has no name, so the adapter guesses one.
     sed 's/{ name: "shop" }//' server.js >other/server.js
     guide_block js 2 >example.js
-    if [[ $AGE == current ]]; then install_node_0_7_0; fi
+    if [[ $AGE == current ]]; then install_previous_node; fi
 }
 
-# The same server in the folder 0.7.0, with the library of that release.
-install_node_0_7_0() {
-    local library=0.7.0/node_modules/grapevine-client
+# The same server in the folder `previous`, with the library of the previous release.
+install_previous_node() {
+    local library=previous/node_modules/grapevine-client
     mkdir -p "$library"
-    git -C "$ROOT" archive 4fff0c88:clients/typescript src package.json tsconfig.json |
+    git -C "$ROOT" archive "$PREVIOUS_RELEASE:clients/typescript" src package.json tsconfig.json |
         tar -C "$library" -x
     local tools=$CLONE/clients/typescript/node_modules
     "$tools/.bin/tsc" --project "$library" --noCheck --declaration false --typeRoots "$tools/@types"
-    cp package.json server.js commands.js 0.7.0
+    cp package.json server.js commands.js previous
 }
 
 install_python() {

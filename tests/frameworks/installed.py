@@ -16,6 +16,7 @@ from harness.daemons import CHECKOUT, end_with_parent
 from harness.waiting import PATIENCE, Failed
 
 AGES = ("current", "oldest")
+PREVIOUS_RELEASE = "22373ca7"  # Its adapters meet today's during a deploy.
 _HERE = Path(__file__).resolve().parent
 _LIBRARIES = {"node": "typescript", "python": "python", "go": "go", "java": "java"}
 
@@ -26,7 +27,7 @@ def install(language: str, age: str = "current") -> Path:
     folder.parent.mkdir(parents=True, exist_ok=True)
     names = subprocess.check_output(
         ["git", "ls-files", "--cached", "--others", "--exclude-standard", "package.json",
-         f"clients/{_LIBRARIES[language]}", _HERE / "programs", _HERE / "install.sh",
+         f"clients/{_LIBRARIES[language]}", _HERE / "programs", _HERE / "install.sh", __file__,
          "docs/guide/frameworks.md"], cwd=CHECKOUT, text=True).splitlines()
     digest = hashlib.sha1(b"".join((CHECKOUT / name).read_bytes() for name in names)).hexdigest()
     stamp = folder / "sources"
@@ -34,7 +35,8 @@ def install(language: str, age: str = "current") -> Path:
     with open(folder.parent / f"{language}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not stamp.exists() or stamp.read_text() != digest:
-            subprocess.run([_HERE / "install.sh", language, age, folder], check=True)
+            subprocess.run([_HERE / "install.sh", language, age, folder], check=True,
+                           env=os.environ | {"PREVIOUS_RELEASE": PREVIOUS_RELEASE})
             stamp.write_text(digest)
     return folder
 

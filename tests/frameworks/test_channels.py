@@ -14,11 +14,10 @@ from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_c
 from harness.daemons import CHECKOUT
 from harness.overlays import stopped
 from harness.waiting import PATIENCE, becomes, eventually
-from installed import AGES, Program, install
+from installed import AGES, PREVIOUS_RELEASE, Program, install
 from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMESPACES
 
 PYTHON = "venv/bin/python"
-RELEASE_0_7_0 = "4fff0c88"
 MISSED = "grapevine.missed"
 CONNECTED = "call('connected')"
 only_current = pytest.mark.parametrize("folder", ["current"], indirect=True)
@@ -58,9 +57,9 @@ def script(overlay, folder):
 
 @pytest.fixture
 def old_script(script, tmp_path):
-    """Starts a script with the library of 0.7.0."""
+    """Starts a script with the library of the previous release."""
     archive = subprocess.check_output(
-        ["git", "archive", f"{RELEASE_0_7_0}:clients/python", "grapevine"], cwd=CHECKOUT)
+        ["git", "archive", f"{PREVIOUS_RELEASE}:clients/python", "grapevine"], cwd=CHECKOUT)
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
 
     def start_script(host):
@@ -224,16 +223,16 @@ def test_without_a_daemon_a_job_logs_its_loss_and_a_command_ends(hosts, script):
     assert "before all its events were sent" in command.log()
 
 
-def test_a_discard_reaches_the_owner_and_a_layer_of_0_7_0_ignores_it(hosts, script, old_script):
+def test_a_discard_reaches_the_owner_also_in_the_previous_release(hosts, script, old_script):
     view, new, old = script(hosts[0]), script(hosts[1]), old_script(hosts[2])
     revoked, other = new("listen('board', 'chat')"), new("listen('board', 'chat')")
-    of_old = old("listen('board', 'chat', 'discard')")
-    for channel in (revoked, of_old, revoked + "0", "no consumer"):
+    old_revoked, of_old = old("listen('board', 'chat')"), old("listen('board', 'chat', 'discard')")
+    for channel in (revoked, old_revoked, revoked + "0", "no consumer"):
         assert view(f"call('group_discard', 'board', '{channel}')") is None
     view("call('group_send', 'board', {'type': 'minutes'}), say('last')")
-    assert new(f"read_until('{revoked}', 'chat.line')") == []
-    assert new(f"read_until('{other}', 'chat.line')") == ["minutes"]
-    assert old(f"read_until('{of_old}', 'chat.line')") == ["minutes"]
+    for owner, left, stayed in ((new, revoked, other), (old, old_revoked, of_old)):
+        assert owner(f"read_until('{left}', 'chat.line')") == []
+        assert owner(f"read_until('{stayed}', 'chat.line')") == ["minutes"]
 
     for sender, receiver, channel in ((old, new, other), (new, old, of_old)):
         sender(f"call('send', '{channel}', {{'type': 'direct'}})")
@@ -241,6 +240,15 @@ def test_a_discard_reaches_the_owner_and_a_layer_of_0_7_0_ignores_it(hosts, scri
         sender(f"call('send', '{channel}', {{'type': 'last'}})")
         assert receiver(f"read_until('{channel}', 'last')")[-2:] == ["direct", "group"]
     assert view.log() + new.log() + old.log() == ""
+
+
+@only_current
+def test_a_host_that_stops_under_a_layer_is_expected_back(hosts, script):
+    layer = script(hosts[1])
+    layer("listen('chat')")
+    becomes(lambda: layer(CONNECTED), True)
+    hosts[1].stop()
+    eventually(lambda: "host:two" in hosts[0].run("status")[1], lambda: hosts[0].run("status"))
 
 
 @contextlib.contextmanager

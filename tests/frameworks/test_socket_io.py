@@ -144,7 +144,7 @@ def test_a_namespace_hears_only_itself_and_fits_the_token_of_its_name(overlay, h
     token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
                         "--topic", "socketio.shop.>").strip()
     groups = {  # "all" is also the last segment of a topic.
-        "": [start(hosts[0], "0.7.0/server.js"), start(hosts[1], namespace="")],
+        "": [start(hosts[0], "previous/server.js"), start(hosts[1], namespace="")],
         "all": [start(hosts[0], namespace="all"), start(hosts[1], namespace="all", token=token)],
         "staging": [start(hosts[0], namespace="staging")]}
     for servers in groups.values():
@@ -345,11 +345,10 @@ def test_a_sender_that_has_dropped_messages_tells_the_receivers(hosts, start):
 
 
 @only_current
-def test_servers_of_0_7_0_work_with_these_and_count_only_servers(overlay, hosts, folder, start,
-                                                                 clients):
-    old, new = servers = [start(hosts[0], "0.7.0/server.js"), start(hosts[1])]
+def test_servers_of_the_previous_release_work_with_these_and_count_only_servers(
+        overlay, hosts, folder, start, clients):
+    old, new = servers = [start(hosts[0], "previous/server.js"), start(hosts[1])]
     wait_for_each_other(servers)
-    assert old("typeof io.of('/').adapter.allRooms") == "undefined"
     for server in servers:
         clients(f"connect('socket.io', {server('port')})")
     for server in servers:
@@ -374,7 +373,15 @@ def test_servers_of_0_7_0_work_with_these_and_count_only_servers(overlay, hosts,
 
     new.process.terminate()
     becomes(lambda: old(SERVER_COUNT), 1)
-    assert old.log() == ""
+    assert old.log().count("\n") == 1 and "sender_dropped" in old.log(), old.log()
+
+
+@only_current
+def test_a_host_that_stops_under_an_adapter_is_expected_back(hosts, start):
+    server = start(hosts[1])
+    becomes(lambda: server(CONNECTED), True)
+    hosts[1].stop()
+    eventually(lambda: "host:two" in hosts[0].run("status")[1], lambda: hosts[0].run("status"))
 
 
 def run_node(folder, *arguments):

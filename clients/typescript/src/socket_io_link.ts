@@ -5,10 +5,10 @@
 //
 // Socket.IO must know how many servers there are: too few give a short result, and too many a
 // timeout. So each server publishes a heartbeat with its namespaces, and leaves a will with its
-// daemon. A server counts as gone when its will arrives. A dead host and an old daemon publish no
-// will, so it also counts as gone when our own heartbeat has come back from the daemon several
-// times without a message from it. No clock decides that, so a stall of this process or an outage
-// of its daemon drops no other server.
+// daemon. A server counts as gone when its will arrives. A dead host publishes no will, so a server
+// also counts as gone when our own heartbeat has come back from the daemon several times without
+// a message from it. No clock decides that, so a stall of this process or an outage of its daemon
+// drops no other server.
 import { type ClusterMessage, type ClusterResponse, MessageType } from "socket.io-adapter";
 import { toError } from "./errors.js";
 import { decodeMessage, encodeMessage } from "./json_with_bytes.js";
@@ -20,7 +20,7 @@ import {
   NO_SERVER,
   type Outbox,
 } from "./socket_io_outbox.js";
-import type { Subscription } from "./subscription.js";
+import { Subscription } from "./subscription.js";
 import type { Item } from "./values.js";
 import { endsInTime, sleep } from "./waiting.js";
 import { Will } from "./will.js";
@@ -34,8 +34,7 @@ const CLOSE_MS_MAX = 4000; // For a daemon that restarts.
 const GREETING = -1; // In the place of a heartbeat's number.
 
 type Missed = Extract<Item, { type: "gap" | "missed" }>;
-/** Version 0.7.0 sends no `connection`. */
-type Heartbeat = { uid: string; beat: number; namespaces: string[]; connection?: number };
+type Heartbeat = { uid: string; beat: number; namespaces: string[]; connection: number };
 type EndNotice = { uid: typeof NO_SERVER; ended: string; connection: number };
 type Message = ClusterMessage | ClusterResponse | Heartbeat | EndNotice | LossNotice;
 /** `connection` is its latest known connection to its daemon, and `hasEnded` is about that one. */
@@ -120,16 +119,17 @@ export class ClusterLink {
   }
 
   #sendHeartbeat(beat: number): void {
-    if (!this.isConnected) return;
+    if (!this.isConnected || !this.#will) return;
     const namespaces = [...this.#adapters.keys()];
-    this.send(ALL, { uid: this.uid, beat, namespaces, connection: this.#will?.connection });
+    this.send(ALL, { uid: this.uid, beat, namespaces, connection: this.#will.connection });
   }
 
   async #follow(): Promise<void> {
     const topics = [this.outbox.topic(ALL), this.outbox.topic(this.uid)];
+    const session = this.outbox.client._session;
     while (!this.isClosed) {
       try {
-        this.#subscription = await this.outbox.client.subscribe(topics);
+        this.#subscription = await session.add(new Subscription(session, { topics }).declareAdapter());
         this.#will ??= this.#leaveWill();
         for await (const item of this.#subscription) this.#handle(item);
       } catch (refusal) {
@@ -189,7 +189,7 @@ export class ClusterLink {
     }
   }
 
-  #receiveHeartbeat({ uid, namespaces, connection = 0 }: Heartbeat): void {
+  #receiveHeartbeat({ uid, namespaces, connection }: Heartbeat): void {
     if (!this.#peers.has(uid)) this.#sendHeartbeat(GREETING);
     const peer = this.#peer(uid);
     if (connection > peer.connection) {

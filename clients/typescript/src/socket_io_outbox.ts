@@ -16,7 +16,7 @@ const NOTICE_PAUSE_MS = 1000;
 const QUALIFIED_NAME_MAX = 102;
 export const CLIENT_OPTIONS = "overlay url token tokenFile state ca timeoutMs onError".split(" ");
 
-/** The uid of a message that is not from a server. Version 0.7.0 counts any other uid as one. */
+/** The uid of a message that is not from a server. Receivers count any other uid as one. */
 export const NO_SERVER = "";
 /** The recipient of a message for all servers. */
 export const ALL = "all";

@@ -27,6 +27,12 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
     if (filter.cursor) this.#pass(filter.cursor);
   }
 
+  /** @internal Tells the daemon that its host is missed if it stops. Call it before adding. */
+  declareAdapter(): this {
+    this.wanted = { ...this.wanted, is_adapter: true };
+    return this;
+  }
+
   /** The position after the last item that you have got. Store it to continue there. */
   get cursor(): string {
     if (this.#batch) this.#pass(this.#batch.cursor);

@@ -4,8 +4,8 @@ Each process publishes the messages for groups to one topic of its application, 
 single channel to the topic of that channel's process. The names are in the payload. Consumers of
 the sending process get a message directly, so they also get it while the daemon is away.
 
-Layers of 0.7.0 share these topics during a deploy. So a discard is a message for a name that no
-channel has, which they ignore, and a sender's notice of a loss is a message for the group MISSED.
+A discard is a message for a name that no channel has, and a sender's notice of a loss is a message
+for the group MISSED. Layers of the previous release share these topics during a deploy.
 
 `async_to_sync` makes a loop for each call, so nothing here belongs to a loop. One thread reads the
 subscription, and wakes the tasks that wait.
@@ -256,11 +256,14 @@ class ChannelLayer:
             )
 
     def _read(self) -> None:
-        topics = f"{self._prefix}.all", f"{self._prefix}.{self._process}"
+        topics = [f"{self._prefix}.all", f"{self._prefix}.{self._process}"]
+        session = self._client._session
         while True:
             try:
                 try:
-                    subscription = self._subscription = self._client.subscribe(topics)
+                    subscription = Subscription(session, {"topics": topics, "is_adapter": True})
+                    session.add(subscription)
+                    self._subscription = subscription
                 finally:
                     if not self._subscribed.done():
                         self._subscribed.set_result(None)
