@@ -47,19 +47,23 @@ Attempt<std::string> read_bytes(const std::string& file, std::size_t bytes_max,
     return text;
 }
 
-Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
-                               const Console& console, Encoding encoding) {
-    if (file != "-") {
-        const std::string path = GV_TRY(console.path(file));
-        return attempt(runtime::read_text_file(path, bytes_max, encoding));
-    }
-    const std::string bytes = GV_TRY(read_bytes(file, bytes_max, console));
+Attempt<std::string> read_whole(const std::string& file, std::size_t bytes_max,
+                                const Console& console) {
+    if (file != "-") return read_bytes(GV_TRY(console.path(file)), bytes_max, console);
+    std::string bytes = GV_TRY(read_bytes(file, bytes_max, console));
     if (bytes.size() > bytes_max) {
         return fail(ExitCode::failed,
                     fmt::format("standard input is longer than {} bytes", bytes_max),
                     "check that this is the input you meant");
     }
-    return std::string(GV_TRY(attempt(decode_text(bytes, "standard input", encoding))));
+    return bytes;
+}
+
+Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
+                               const Console& console) {
+    const std::string bytes = GV_TRY(read_whole(file, bytes_max, console));
+    const std::string origin = file == "-" ? "standard input" : file;
+    return std::string(GV_TRY(attempt(decode_text(bytes, origin))));
 }
 
 Attempt<void> write_text(const std::string& file, const std::string& text) {

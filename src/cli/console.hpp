@@ -60,9 +60,14 @@ private:
 Attempt<std::string> read_bytes(const std::string& file, std::size_t bytes_max,
                                 const Console& console);
 
-/// The same for a text, by the rules of `decode_text`. More than `bytes_max` is always refused.
+/// Like `read_bytes`, but expands the path, and refuses more than `bytes_max` of standard input
+/// too.
+Attempt<std::string> read_whole(const std::string& file, std::size_t bytes_max,
+                                const Console& console);
+
+/// What `decode_text` makes of `read_whole`.
 Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
-                               const Console& console, Encoding encoding = Encoding::utf8);
+                               const Console& console);
 
 /// Replaces a file that everybody may read, such as a picture.
 Attempt<void> write_text(const std::string& file, const std::string& text);

@@ -14,8 +14,7 @@ namespace fs = std::filesystem;
 
 Attempt<daemon::OperatorKey> read_operator_file(const std::string& file) {
     constexpr std::size_t kBytesMax = 1024;
-    auto key = daemon::read_operator_key(
-        GV_TRY(attempt(runtime::read_text_file(file, kBytesMax, Encoding::like_ascii))));
+    auto key = daemon::read_operator_key(GV_TRY(attempt(runtime::read_text_file(file, kBytesMax))));
     if (!key) key.error().message.insert(0, file + ": ");
     return attempt(std::move(key));
 }

@@ -53,11 +53,10 @@ Attempt<void> check_utf8(std::string_view sent) {
     if (valid == sent.size()) return {};
     constexpr std::string_view kDelimiters = "\"/?&= ";
     const std::string_view rest = sent.substr(sent.find_last_of(kDelimiters, valid) + 1);
-    return fail(
-        ExitCode::failed,
-        fmt::format("an argument is not UTF-8: '{}'",
-                    daemon::printable(rest.substr(0, rest.find_first_of(kDelimiters)))),
-        "set the terminal to UTF-8, or convert the script with: iconv -f WINDOWS-1252 -t UTF-8");
+    return fail(ExitCode::failed,
+                fmt::format("an argument is not UTF-8: '{}'",
+                            daemon::printable(rest.substr(0, rest.find_first_of(kDelimiters)))),
+                "set the terminal to UTF-8, or save the script as UTF-8");
 }
 
 ExitCode code_of(unsigned status) {
@@ -218,7 +217,7 @@ Attempt<void> Remote::find_token(const std::string& named) {
         file = local_.token_file;
         is_token_sent_ = options_.socket.empty();
     }
-    const auto content = runtime::read_text_file(file, kTokenFileBytesMax, Encoding::like_ascii);
+    const auto content = runtime::read_text_file(file, kTokenFileBytesMax);
     if (content) {
         token_ = without_padding(*content);
         if (token_.empty()) token_hint_ = fmt::format("{} is empty: write the token into it", file);

@@ -194,7 +194,7 @@ std::optional<std::string> secret_in(std::string_view content) {
 /// Empty if no file is named. `key` is the setting that names it.
 Outcome<std::string> read_secret(const std::string& file, const char* key) {
     if (file.empty()) return std::string();
-    auto content = runtime::read_text_file(file, kTextMax, Encoding::like_ascii);
+    auto content = runtime::read_text_file(file, kTextMax);
     if (!content) {
         content.error().field = key;
         return content;
@@ -216,9 +216,8 @@ Outcome<std::string> read_token_file(const std::string& file) {
     // What is not a regular file has the largest size here.
     if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
         return foreign;
-    const std::string content =
-        GV_TRY(runtime::read_text_file(file, kTextMax, Encoding::like_ascii));
-    std::string text(trim(content, kBlanksAndLineEnds));
+    const Bytes content = GV_TRY(runtime::read_file(file, kTextMax));
+    std::string text(trim(without_byte_order_mark(as_text(content)), kBlanksAndLineEnds));
     if (text.empty()) return text;
     if (!text.starts_with("gv_")) return foreign;
     const auto secret = from_base64url(text.substr(3));

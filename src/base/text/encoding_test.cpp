@@ -8,8 +8,8 @@ namespace {
 
 using namespace std::string_view_literals;
 
-std::string decoded(std::string_view bytes, Encoding encoding = Encoding::utf8) {
-    const auto text = decode_text(bytes, "f", encoding);
+std::string decoded(std::string_view bytes) {
+    const auto text = decode_text(bytes, "f");
     return text ? std::string(*text) : text.error().message;
 }
 
@@ -20,25 +20,15 @@ TEST(Encoding, only_a_mark_at_the_start_is_removed) {
     EXPECT_EQ(decoded(""), "");
 }
 
-TEST(Encoding, wide_encodings_are_named_with_and_without_a_mark) {
-    for (const Encoding encoding : {Encoding::utf8, Encoding::like_ascii}) {
-        EXPECT_EQ(decoded("\xff\xfe{\0"sv, encoding), "f is encoded in UTF-16LE");
-        EXPECT_EQ(decoded("{\0}\0"sv, encoding), "f is encoded in UTF-16LE");
-        EXPECT_EQ(decoded("\xfe\xff\0{"sv, encoding), "f is encoded in UTF-16BE");
-        EXPECT_EQ(decoded("\0{\0}"sv, encoding), "f is encoded in UTF-16BE");
-        EXPECT_EQ(decoded("\xff\xfe\0\0"sv, encoding), "f is encoded in UTF-32LE");
-        EXPECT_EQ(decoded("\0\0\0{"sv, encoding), "f is encoded in UTF-32BE");
-    }
-}
-
-TEST(Encoding, a_text_that_looks_like_the_shape_of_a_wide_one_is_accepted) {
-    for (const char* const text : {"a-a-", "-x-y", "x---", "---x"}) EXPECT_EQ(decoded(text), text);
+TEST(Encoding, utf16_is_refused_with_and_without_a_mark) {
+    EXPECT_EQ(decoded("\xff\xfe{\0"sv), "f is not UTF-8: it has the byte 0xff in line 1");
+    EXPECT_EQ(decoded("{\0}\0"sv), "f is not UTF-8: it has the byte 0x00 in line 1");
+    EXPECT_EQ(decoded("\0{\0}"sv), "f is not UTF-8: it has the byte 0x00 in line 1");
 }
 
 TEST(Encoding, the_first_byte_that_is_not_utf8_is_named_with_its_line) {
     EXPECT_EQ(decoded("\xc3\xa9\n\xe9\n\xff"), "f is not UTF-8: it has the byte 0xe9 in line 2");
-    EXPECT_EQ(decoded("x\xc3"), "f is not UTF-8: it has the byte 0xc3");
-    EXPECT_EQ(decoded("\xe9", Encoding::like_ascii), "\xe9");
+    EXPECT_EQ(decoded("x\xc3"), "f is not UTF-8: it has the byte 0xc3 in line 1");
 }
 
 TEST(Encoding, surrogates_and_overlong_forms_are_not_utf8) {

@@ -137,10 +137,9 @@ private:
         std::string text = "{{{.}}}";
         if (!*is_json) {
             spec.source = words->front();
-            text = GV_TRY(
-                read_text(spec.source, render::kSourceBytesMax, console, Encoding::like_ascii));
+            text = GV_TRY(read_whole(spec.source, render::kSourceBytesMax, console));
         }
-        GV_TRY_VOID(attempt(check_not_empty(spec.source, text)));
+        GV_TRY_VOID(attempt(check_source(spec.source, text)));
         spec.text = GV_TRY(attempt(render::Template::parse(text)));
         spec.environment = environment_of(*variables);
         if (!format->empty()) {

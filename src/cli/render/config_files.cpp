@@ -11,6 +11,7 @@
 #include "base/nearest.hpp"
 #include "base/query_names.hpp"
 #include "base/text.hpp"
+#include "base/text/encoding.hpp"
 #include "base/text/toml_text.hpp"
 #include "cli/render/settings.hpp"
 #include "client/topic_pattern.hpp"
@@ -39,11 +40,15 @@ Outcome<void> check_trusted(const std::string& path) {
                   fmt::format("chown {0} {1} && chmod go-w {1}", ::geteuid(), path));
 }
 
-Outcome<std::string> read_trusted(const std::string& path, Encoding encoding = Encoding::utf8) {
-    std::string content =
-        GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax, encoding));
+Outcome<std::string> read_trusted(const std::string& path) {
+    std::string content = GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax));
     GV_TRY_VOID(check_trusted(path));
     return content;
+}
+
+Outcome<std::string> read_trusted_text(const std::string& path) {
+    const std::string bytes = GV_TRY(read_trusted(path));
+    return std::string(GV_TRY(decode_text(bytes, path)));
 }
 
 /// Whoever can write to the folder can remove its files, or link those of root into it.
@@ -52,7 +57,7 @@ Outcome<std::string> read_from_folder(const std::string& path) {
         trusted.error().message = fmt::format("{} is not read: {}", path, trusted.error().message);
         return std::unexpected(trusted.error());
     }
-    return read_trusted(path);
+    return read_trusted_text(path);
 }
 
 void check_service_name(Settings& from, std::string_view key, const std::string& name) {
@@ -209,9 +214,8 @@ void read_rights(Settings& from, render::TemplateSpec& spec) {
 }
 
 Outcome<std::string> read_source(RenderFile& file, const std::string& path) {
-    if (!file.templates.contains(path))
-        file.templates.emplace(path, GV_TRY(read_trusted(path, Encoding::like_ascii)));
-    GV_TRY_VOID(check_not_empty(path, file.templates.at(path)));
+    if (!file.templates.contains(path)) file.templates.emplace(path, GV_TRY(read_trusted(path)));
+    GV_TRY_VOID(check_source(path, file.templates.at(path)));
     return file.templates.at(path);
 }
 
@@ -517,7 +521,7 @@ RenderFiles read_good_files(const std::vector<std::string>& paths, const std::st
         preferred.insert(path);
     };
     for (const std::string& path : paths) {
-        const auto text = path == main_file ? read_trusted(path) : read_from_folder(path);
+        const auto text = path == main_file ? read_trusted_text(path) : read_from_folder(path);
         if (!text) {
             reject(path, text.error());
             continue;
@@ -545,8 +549,11 @@ RenderFiles read_good_files(const std::vector<std::string>& paths, const std::st
 
 }  // namespace
 
-Outcome<void> check_not_empty(const std::string& path, std::string_view text) {
-    if (!trim(text, kBlanksAndLineEnds).empty()) return {};
+Outcome<void> check_source(const std::string& path, std::string_view text) {
+    // No tag would be found behind a mark of UTF-16, so the target would be a copy of the template.
+    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+        GV_TRY_VOID(decode_text(text, path));
+    if (!trim(without_byte_order_mark(text), kBlanksAndLineEnds).empty()) return {};
     return refuse(Refusal::Code::invalid, fmt::format("the template {} is empty", path),
                   "write it again; for an empty target, give text = \"\" instead of a source");
 }

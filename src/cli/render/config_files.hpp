@@ -35,7 +35,7 @@ Outcome<RenderFiles> read_render_config(const std::filesystem::path& file,
                                         const std::map<std::string, RenderFile>& previous = {});
 
 /// A file that was cut off while it was saved must not empty its target.
-Outcome<void> check_not_empty(const std::string& path, std::string_view text);
+Outcome<void> check_source(const std::string& path, std::string_view text);
 
 /// One sentence for each command that is given by its path, and that could not be started now.
 std::vector<std::string> missing_commands(const render::Config& config);

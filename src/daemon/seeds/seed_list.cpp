@@ -19,7 +19,7 @@ Outcome<std::vector<std::string>> parse_seed_list(std::string_view output) {
                       fmt::format("it printed more than {} bytes", kSeedsOutputBytesMax),
                       "let it print only addresses; a few are enough");
     }
-    output = GV_TRY(decode_text(output, "its output", Encoding::like_ascii));
+    output = GV_TRY(decode_text(output, "its output"));
     std::set<std::string> seeds;
     std::size_t begin = output.find_first_not_of(kSeparators);
     while (begin != std::string_view::npos) {

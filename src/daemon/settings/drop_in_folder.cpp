@@ -8,7 +8,7 @@
 
 #include "base/text.hpp"
 #include "daemon/limits.hpp"
-#include "runtime/files/user_files.hpp"
+#include "runtime/files/files.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::daemon {
@@ -92,14 +92,14 @@ FileProblem wrong_ending(const std::string& path) {
              .cure = "write it in TOML and name it NAME.toml, or move it out of this folder"}};
 }
 
-Outcome<std::string> read_drop_in_file(const std::string& path, std::size_t bytes_max,
-                                       Encoding encoding) {
+Outcome<std::string> read_drop_in_file(const std::string& path, std::size_t bytes_max) {
     std::error_code reported_below;
     if (fs::is_other(path, reported_below)) {
         return refuse(Refusal::Code::invalid, fmt::format("{} is not a regular file", path),
                       "replace it with one");
     }
-    return runtime::read_text_file(path, bytes_max, encoding);
+    const Bytes content = GV_TRY(runtime::read_file(path, bytes_max));
+    return std::string(as_text(content));
 }
 
 }  // namespace grapevine::daemon

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "base/error.hpp"
-#include "base/text/encoding.hpp"
 
 // Folders such as services.d and render.d, in which each file is a part of the configuration.
 namespace grapevine::daemon {
@@ -35,8 +34,7 @@ Outcome<DropInFolder> list_drop_in_folder(const std::string& folder);
 /// For one of `other_files`.
 [[nodiscard]] FileProblem wrong_ending(const std::string& path);
 
-/// A pipe or a device is refused, because reading it could block for ever.
-Outcome<std::string> read_drop_in_file(const std::string& path, std::size_t bytes_max,
-                                       Encoding encoding = Encoding::utf8);
+/// The bytes of the file. A pipe or a device is refused, because reading it could block for ever.
+Outcome<std::string> read_drop_in_file(const std::string& path, std::size_t bytes_max);
 
 }  // namespace grapevine::daemon

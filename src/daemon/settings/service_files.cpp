@@ -16,6 +16,7 @@
 #include "api/consul/registration.hpp"
 #include "api/json/decode.hpp"
 #include "base/text.hpp"
+#include "base/text/encoding.hpp"
 #include "base/text/toml_text.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
@@ -120,7 +121,8 @@ bool is_safe(const std::string& path) {
 }
 
 Outcome<ServiceFile> read_one(const std::string& path) {
-    const std::string text = GV_TRY(read_drop_in_file(path, kFileBytesMax));
+    const std::string bytes = GV_TRY(read_drop_in_file(path, kFileBytesMax));
+    const std::string_view text = GV_TRY(decode_text(bytes, path));
     ServiceFile file = GV_TRY(parse_service_file(text, path));
     if (!has_check(file, control::CheckType::script) || is_safe(path)) return file;
     return refuse_file(path, "checks",

@@ -41,10 +41,9 @@ Outcome<void> check_no_variable(const std::filesystem::path& rest, std::filesyst
 
 }  // namespace
 
-Outcome<std::string> read_text_file(const std::filesystem::path& path, std::size_t bytes_max,
-                                    Encoding encoding) {
+Outcome<std::string> read_text_file(const std::filesystem::path& path, std::size_t bytes_max) {
     const Bytes content = GV_TRY(read_file(path, bytes_max));
-    return std::string(GV_TRY(decode_text(as_text(content), path.string(), encoding)));
+    return std::string(GV_TRY(decode_text(as_text(content), path.string())));
 }
 
 Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesystem::path& folder,

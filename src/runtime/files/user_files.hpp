@@ -12,8 +12,7 @@
 namespace grapevine::runtime {
 
 /// Reads a file with `read_file`, and returns what `decode_text` makes of it.
-Outcome<std::string> read_text_file(const std::filesystem::path& path, std::size_t bytes_max,
-                                    Encoding encoding = Encoding::utf8);
+Outcome<std::string> read_text_file(const std::filesystem::path& path, std::size_t bytes_max);
 
 struct ExpandedPath {
     std::string path;     ///< Relative if it was written so.
