@@ -102,14 +102,12 @@ grapevine_page()
 grapevine_module(cli TESTS shell APART commands LINKS gv_daemon gv_sim gv_render gv_containers
                  gv_commit gv_scenarios)
 grapevine_module(containers TESTS shell LINKS gv_control Boost::json)
-grapevine_module(render TESTS machines LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
-                 PkgConfig::YAML)
+grapevine_module(render TESTS machines LINKS gv_control gv_toml Boost::json PkgConfig::YAML)
 # Only the programs link the page, so that no library waits for npm.
 grapevine_module(daemon TESTS shell LINKS gv_overlay gv_api gv_client gv_runtime gv_sql gv_dns
-                 gv_xds gv_keeper gv_sim PkgConfig::TOMLPLUSPLUS
+                 gv_xds gv_keeper gv_sim gv_toml
                  $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
-grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_keeper
-                 PkgConfig::TOMLPLUSPLUS)
+grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_keeper gv_toml)
 add_library(gv_asio INTERFACE)
 target_link_libraries(gv_asio INTERFACE Boost::headers)
 target_compile_definitions(gv_asio INTERFACE
@@ -135,6 +133,7 @@ grapevine_module(protocol TESTS sim LABELS simulated soak LINKS gv_wire)
 grapevine_module(crypto TESTS machines LINKS gv_base OpenSSL::Crypto PkgConfig::SODIUM)
 grapevine_thrift(gv_wire_thrift wire/gossiperl/gossiperl.thrift)
 grapevine_module(wire TESTS machines LINKS gv_base gv_wire_thrift)
+grapevine_module(toml TESTS machines LINKS gv_base PkgConfig::TOMLPLUSPLUS)
 grapevine_module(base TESTS machines LINKS fmt::fmt)
 grapevine_module(maelstrom IN tests LABELS soak LINKS gv_protocol gv_runtime Boost::json)
 grapevine_finish_modules()

@@ -50,7 +50,7 @@ function(grapevine_product_units)
                    OF overlay/ gossiperl/ client/ storage/ sql/ status/)
     grapevine_unit(machines FLAGS ${quick} ${fewer_checks}
                    OF protocol/ discovery/ control/ keeper/ sim/)
-    grapevine_unit(daemon FLAGS -O0 ${fuzzed} ${fewer_checks} OF daemon/ api/)
+    grapevine_unit(daemon FLAGS -O0 ${fuzzed} ${fewer_checks} OF daemon/ api/ toml/)
     grapevine_unit(commands FLAGS -O0 ${fewer_checks} OF .)
   endif()
 endfunction()

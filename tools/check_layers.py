@@ -18,6 +18,9 @@ CORE = {"base", "wire", "crypto", "protocol", "gossiperl", "discovery", "storage
 OUTSIDE = {"client", "service", "status", "keeper", "dns", "xds", "api", "sql"}
 LAYERS = {
     "base": set(),
+    # Apart from base, so that the machines and the browser are built without toml++. For the
+    # folders that read files of users: render, sim, daemon and cli.
+    "toml": {"base"},
     "wire": {"base"},
     "crypto": {"base"},
     "protocol": {"base", "wire"},
@@ -42,7 +45,7 @@ LAYERS = {
     # It joins the machines of service and status into the one that daemon and simulator run.
     "keeper": {"base", "control", "service", "status", "storage"},
     # control: filters on members, and the conditions that it reports. A client of the HTTP API.
-    "render": {"base", "control"},
+    "render": {"base", "control", "toml"},
     # control: the rules for instances, and the conditions that it reports. A client too.
     "containers": {"base", "control"},
     "dns": {"base", "control"},
@@ -52,19 +55,22 @@ LAYERS = {
     "api": {"base", "control", "client"},
     "runtime": {"base"},
     # Not api and dns: the simulator plays the applications through client, as they attach.
-    "sim": CORE | {"overlay", "client", "service", "keeper"},
+    "sim": CORE | {"overlay", "client", "service", "keeper", "toml"},
     # The third driver: the lab in WebAssembly. api: the JSON of the lab's messages; crypto: it
     # gives the headers a body without OpenSSL.
     "browser": {"base", "control", "crypto", "api", "sim"},
-    "daemon": CORE | OUTSIDE | {"overlay", "runtime", "sim"},
+    "daemon": CORE | OUTSIDE | {"overlay", "runtime", "sim", "toml"},
     # The tool talks HTTP like anybody else. daemon: `agent` and `demo` start it; sim: `sim` runs
     # it; runtime: its HTTP client and files; control: the words of what it asks; render:
     # `render` drives it; client: it checks topic patterns without a daemon; containers:
     # `containers` drives it; admission: it signs rulings and tickets, so no daemon has the key;
     # crypto: it derives the secret of the invitation that `init` can print again.
     "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client", "containers",
-            "admission", "crypto"},
+            "admission", "crypto", "toml"},
 }
+
+# Header -> the only files of other folders that may include it.
+PRIVATE_HEADERS = {"toml/lexer.hpp": {"render/formats/places_data.cpp"}}
 
 # Rooms that may touch the machine.
 IMPURE = {"runtime", "daemon", "cli"}
@@ -229,6 +235,10 @@ def check_includes(path, relative, source, findings):
             elif target not in allowed:
                 findings.error(path, number, f"{folder} may not include {target} (it may: "
                                f"{', '.join(sorted(allowed - {folder}))})")
+            elif (header in PRIVATE_HEADERS and target != folder
+                  and relative.as_posix() not in PRIVATE_HEADERS[header]):
+                findings.error(path, number, f'"{header}" is private: use the other headers '
+                               f"of {target}")
         elif folder not in IMPURE and (relative.as_posix(), header) not in EXCEPTIONS:
             for pattern, what, folders in BANNED_HEADERS:
                 if not re.fullmatch(pattern, header) or folder in folders:

@@ -11,8 +11,8 @@
 #include "base/nearest.hpp"
 #include "base/text.hpp"
 #include "base/text/duration.hpp"
-#include "base/text/toml_text.hpp"
 #include "sim/scenario.hpp"
+#include "toml/parse.hpp"
 
 namespace grapevine::sim {
 
@@ -334,18 +334,11 @@ Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table,
 
 Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin,
                                  std::optional<std::size_t> members) {
-    if (const auto fault = overlong_toml_key(toml)) {
-        return refuse(Refusal::Code::invalid,
-                      fmt::format("{}:{}: {}", origin, fault->line, fault->message), "shorten it");
-    }
-    try {
-        return parse_table(origin, toml::parse(toml), members);
-    } catch (const toml::parse_error& error) {
-        return refuse(
-            Refusal::Code::invalid,
-            fmt::format("{}:{}: {}", origin, error.source().begin.line, error.description()),
-            "a scenario is a TOML file; see lab/scenarios for examples");
-    }
+    const auto root = parse_toml(toml);
+    if (root) return parse_table(origin, *root, members);
+    const TomlFault& fault = root.error();
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("{}:{}: {}", origin, fault.line, fault.message), fault.cure);
 }
 
 }  // namespace grapevine::sim

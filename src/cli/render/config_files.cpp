@@ -12,7 +12,6 @@
 #include "base/query_names.hpp"
 #include "base/text.hpp"
 #include "base/text/encoding.hpp"
-#include "base/text/toml_text.hpp"
 #include "cli/render/settings.hpp"
 #include "client/topic_pattern.hpp"
 #include "control/services.hpp"
@@ -21,6 +20,7 @@
 #include "render/serf.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/process/process.hpp"
+#include "toml/parse.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -377,19 +377,14 @@ public:
 
 private:
     Outcome<void> add_file(const std::string& path, const std::string& text) {
-        if (const auto fault = overlong_toml_key(text)) {
+        auto root = parse_toml(text, path);
+        if (!root) {
+            const TomlFault& fault = root.error();
             return refuse(Refusal::Code::invalid,
-                          fmt::format("{}:{}: {}", path, fault->line, fault->message), "shorten it",
+                          fmt::format("{}:{}: {}", path, fault.line, fault.message), fault.cure,
                           path);
         }
-        try {
-            files_.push_back(toml::parse(text, path));
-        } catch (const toml::parse_error& error) {
-            return refuse(
-                Refusal::Code::invalid,
-                fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()),
-                "see https://toml.io for the syntax", path);
-        }
+        files_.push_back(*std::move(root));
         Settings file(files_.back(), failure_);
         for (Settings& group : file.tables("group", render::kTemplatesMax - groups_.size())) {
             add_group(group);

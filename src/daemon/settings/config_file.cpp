@@ -7,10 +7,10 @@
 #include <toml++/toml.h>
 
 #include "base/nearest.hpp"
-#include "base/text/toml_text.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/foreign/agent_keys.hpp"
 #include "daemon/settings/overlay_spec.hpp"
+#include "toml/parse.hpp"
 
 namespace grapevine::daemon {
 
@@ -90,27 +90,18 @@ public:
         : place_(place), folder_(std::filesystem::path(place).parent_path().string()) {}
 
     FileContent read(std::string_view text) {
-        if (const auto fault = overlong_toml_key(text)) {
-            content_.refusals.push_back(
-                {.message = fmt::format("{}:{}: {}", place_, fault->line, fault->message),
-                 .cure = "shorten it"});
+        const auto root = parse_toml(text, place_);
+        if (root) {
+            read_root(*root);
             return std::move(content_);
         }
-        // The library reports errors by exceptions.
-        try {
-            const toml::table root = toml::parse(text, place_);
-            read_root(root);
-        } catch (const toml::parse_error& error) {
-            content_ = FileContent{};
-            content_.refusals = refusals_of_agent_file(text, place_);
-            if (!content_.refusals.empty()) return std::move(content_);
-            content_.refusals.push_back(
-                Refusal{Refusal::Code::invalid,
-                        fmt::format("{}: this is not TOML: {}", at(error.source()),
-                                    printable(error.description(), 200)),
-                        "write strings in quotes: bind = \"0.0.0.0:9471\"; see https://toml.io",
-                        {}});
-        }
+        content_.refusals = refusals_of_agent_file(text, place_);
+        if (!content_.refusals.empty()) return std::move(content_);
+        const TomlFault& fault = root.error();
+        content_.refusals.push_back(
+            {.message = fmt::format("{}:{}:{}: this is not TOML: {}", place_, fault.line,
+                                    fault.column, printable(fault.message, 200)),
+             .cure = fault.cure});
         return std::move(content_);
     }
 

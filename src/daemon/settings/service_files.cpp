@@ -17,10 +17,10 @@
 #include "api/json/decode.hpp"
 #include "base/text.hpp"
 #include "base/text/encoding.hpp"
-#include "base/text/toml_text.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "service/publication.hpp"
+#include "toml/parse.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -261,16 +261,12 @@ void find_beside(const std::filesystem::path& file, std::vector<std::string>& co
 }
 
 Outcome<ServiceFile> parse_toml_file(std::string_view text, std::string_view path) {
-    if (const auto fault = overlong_toml_key(text))
-        return refuse_file(path, fmt::format("line {}", fault->line), fault->message, "shorten it");
-    toml::table root;
-    try {
-        root = toml::parse(text, path);
-    } catch (const toml::parse_error& error) {
-        return refuse_file(path, fmt::format("line {}", error.source().begin.line),
-                           std::string(error.description()),
-                           "write strings in quotes: name = \"web\"; see https://toml.io");
+    auto parsed = parse_toml(text, path);
+    if (!parsed) {
+        const TomlFault& fault = parsed.error();
+        return refuse_file(path, fmt::format("line {}", fault.line), fault.message, fault.cure);
     }
+    toml::table& root = *parsed;
     ServiceFile file{std::string(path), GV_TRY(take_overlays(root, path)), {}};
     const std::set<std::string> converted = GV_TRY(convert_durations(root, path));
     std::ostringstream as_json;

@@ -2,13 +2,13 @@
 #include <boost/json/stream_parser.hpp>
 #include <cstdlib>
 #include <fmt/core.h>
-#include <toml++/toml.h>
 #include <yaml.h>
 
 #include "base/text.hpp"
-#include "base/text/toml_text.hpp"
 #include "render/formats/places.hpp"
 #include "render/limits.hpp"
+#include "toml/lexer.hpp"
+#include "toml/parse.hpp"
 
 namespace grapevine::render {
 namespace {
@@ -191,14 +191,8 @@ Outcome<void> check_json(std::string_view text) {
 }
 
 Outcome<void> check_toml(std::string_view text) {
-    if (const auto fault = overlong_toml_key(text))
-        return unreadable(fault->line, "TOML", fault->message);
-    // The library reports errors by exceptions.
-    try {
-        (void)toml::parse(text);
-    } catch (const toml::parse_error& error) {
-        return unreadable(error.source().begin.line, "TOML", error.description());
-    }
+    if (const auto table = parse_toml(text); !table)
+        return unreadable(table.error().line, "TOML", table.error().message);
     return {};
 }
 

@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
-#include "base/text/toml_text.hpp"
 #include "render/formats/block.hpp"
 #include "render/limits.hpp"
 #include "render/template.hpp"
+#include "toml/parse.hpp"
 
 namespace grapevine::render::places_test {
 namespace {

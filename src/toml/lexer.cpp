@@ -1,7 +1,7 @@
-#include "base/text/toml_text.hpp"
+#include "toml/lexer.hpp"
 
 #include <algorithm>
-#include <fmt/core.h>
+#include <string>
 
 #include "base/text.hpp"
 
@@ -45,21 +45,6 @@ std::vector<TomlPart> toml_parts(std::string_view text) {
         }
     }
     return parts;
-}
-
-std::optional<TomlFault> overlong_toml_key(std::string_view text) {
-    const std::vector<TomlPart> parts = toml_parts(text);
-    std::size_t line = 1;
-    std::size_t dots = 0;
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        if (text[at] == '\n') ++line;
-        if (parts[at] != TomlPart::code) continue;
-        // A number has at most one dot, and one of these stands between it and any other.
-        if (std::string_view("\n=,").contains(text[at])) dots = 0;
-        if (text[at] == '.' && ++dots == kTomlKeyPartsMax)
-            return TomlFault{line, fmt::format("a name has more than {} parts", kTomlKeyPartsMax)};
-    }
-    return std::nullopt;
 }
 
 }  // namespace grapevine
