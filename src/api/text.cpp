@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/url/encode.hpp>
 #include <boost/url/pct_string_view.hpp>
-#include <boost/url/rfc/unreserved_chars.hpp>
 #include <fmt/format.h>
 
 #include "api/limits.hpp"
@@ -128,10 +126,6 @@ Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::strin
                       "remove the control character", field);
     }
     return decoded;
-}
-
-std::string percent_encode(std::string_view text) {
-    return boost::urls::encode(text, boost::urls::unreserved_chars);
 }
 
 Outcome<Target> parse_target(std::string_view text, Letters in_values, std::size_t bytes_max) {

@@ -48,9 +48,6 @@ enum class Letters : std::uint8_t { plain, any };
                                                   std::string_view field,
                                                   Letters letters = Letters::plain);
 
-/// All but unreserved letters (RFC 3986, section 2.3) become %XX.
-[[nodiscard]] std::string percent_encode(std::string_view text);
-
 struct Target {
     std::vector<std::string> segments;  ///< Decoded; "/v1/a" is two.
     std::vector<std::pair<std::string, std::string>> query;

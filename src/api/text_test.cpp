@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "api/limits.hpp"
+#include "base/text/percent.hpp"
 
 namespace grapevine::api::text_test {
 namespace {
@@ -30,7 +31,7 @@ TEST(Utf8, replaces_each_ill_formed_byte_and_keeps_the_rest) {
 
 TEST(PercentDecode, undoes_what_percent_encode_does) {
     const std::string name = "a/b c+d%e\xc3\xa9~";
-    EXPECT_EQ(percent_decode(percent_encode(name), Plus::is_plus, "path"), name);
+    EXPECT_EQ(percent_decode(percent_encoded(name), Plus::is_plus, "path"), name);
 }
 
 TEST(PercentDecode, refuses_stray_escapes_control_characters_and_bad_utf8) {

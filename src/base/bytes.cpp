@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/hex.hpp>
+
+#include "base/text.hpp"
 
 namespace grapevine {
 namespace {
-
-constexpr std::string_view kHexDigits = "0123456789abcdef";
 
 struct Base64Alphabet {
     static constexpr std::uint8_t kForeign = 0xff;
@@ -28,13 +29,6 @@ constexpr Base64Alphabet kUrlAlphabet(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 constexpr Base64Alphabet kAlphabet(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
-
-int hex_value(char digit) {
-    if (digit >= '0' && digit <= '9') return digit - '0';
-    if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
-    if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
-    return -1;
-}
 
 std::string encode64(ByteView bytes, const Base64Alphabet& alphabet) {
     std::string text((bytes.size() + 2) / 3 * 4, '\0');
@@ -113,12 +107,8 @@ bool is_plain_name(std::string_view text) {
 }
 
 std::string to_hex(ByteView bytes) {
-    std::string text;
-    text.reserve(bytes.size() * 2);
-    for (const std::uint8_t byte : bytes) {
-        text += kHexDigits[byte >> 4];
-        text += kHexDigits[byte & 15];
-    }
+    std::string text(bytes.size() * 2, '\0');
+    boost::algorithm::hex_lower(bytes.begin(), bytes.end(), text.data());
     return text;
 }
 
@@ -130,13 +120,13 @@ Result<Bytes> from_hex(std::string_view text) {
     Bytes bytes;
     bytes.reserve(text.size() / 2);
     for (std::size_t index = 0; index < text.size(); index += 2) {
-        const int high = hex_value(text[index]);
-        const int low = hex_value(text[index + 1]);
-        if (high < 0 || low < 0) {
+        // Boost's `unhex` throws, which the browser's build cannot.
+        const auto byte = parse_number<std::uint8_t>(text.substr(index, 2), 16);
+        if (!byte) {
             return std::unexpected(
                 Error{Error::Code::malformed, "hex", static_cast<std::uint32_t>(index)});
         }
-        bytes.push_back(static_cast<std::uint8_t>(high << 4 | low));
+        bytes.push_back(*byte);
     }
     return bytes;
 }

@@ -110,6 +110,7 @@ TEST(Hex, decodes_either_case) {
 TEST(Hex, an_odd_count_or_a_foreign_digit_is_refused) {
     EXPECT_EQ(error_of(from_hex("abc")), (Error{Code::truncated, "hex", 3}));
     EXPECT_EQ(error_of(from_hex("ab0g")), (Error{Code::malformed, "hex", 2}));
+    for (const char* text : {"+1", "-0", " 1", "1 "}) EXPECT_FALSE(from_hex(text)) << text;
     EXPECT_EQ(error_of(from_hex("0x12")), (Error{Code::malformed, "hex", 0}));
 }
 

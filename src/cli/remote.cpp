@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-#include <boost/url/encode.hpp>
 #include <boost/url/pct_string_view.hpp>
-#include <boost/url/rfc/unreserved_chars.hpp>
 #include <filesystem>
 #include <fmt/core.h>
 #include <ostream>
@@ -79,10 +77,6 @@ std::optional<Failure> reason_of_end(const ServerEvent& ended) {
 }
 
 }  // namespace
-
-std::string percent_encoded(std::string_view text) {
-    return boost::urls::encode(text, boost::urls::unreserved_chars);
-}
 
 void add_query(std::string& path, std::string_view key, std::string_view value) {
     const char separator = path.find('?') == std::string::npos ? '?' : '&';

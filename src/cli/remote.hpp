@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/text/percent.hpp"
 #include "base/time.hpp"
 #include "cli/console.hpp"
 #include "cli/failure.hpp"
@@ -136,9 +137,6 @@ private:
 
 /// The failure that a problem document (RFC 9457) describes.
 Failure failure_of(unsigned status, std::string_view body, std::string_view token_hint);
-
-/// Every byte but letters, digits and -._~ as %XX: one segment of a path, or a query value.
-std::string percent_encoded(std::string_view text);
 
 /// Appends "?key=value" or "&key=value" to a path. The value is encoded.
 void add_query(std::string& path, std::string_view key, std::string_view value);

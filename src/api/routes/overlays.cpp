@@ -12,6 +12,7 @@
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
 #include "base/overloaded.hpp"
+#include "base/text/percent.hpp"
 #include "control/settings.hpp"
 
 // The overlays of this daemon: their settings, seeds and invitations.
@@ -246,7 +247,7 @@ void handle_create_overlay(Service& service, const CallPointer& call) {
     if (!allowed) return call->refuse(allowed.error());
     const auto created = [weak = service.weak_from_this()](const Call& asked,
                                                            const control::OverlayView& overlay) {
-        const std::string place = "/v1/overlays/" + percent_encode(overlay.name);
+        const std::string place = "/v1/overlays/" + percent_encoded(overlay.name);
         asked.reply(encode_entered(weak, overlay), {{"location", place}});
     };
     service.control().create_overlay(*std::move(spec), answer(call, created));

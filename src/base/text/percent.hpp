@@ -1,5 +1,7 @@
 #pragma once
 
+#include <boost/url/encode.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,7 +11,13 @@
 
 namespace grapevine {
 
+/// All but unreserved letters (RFC 3986, section 2.3) become %XX.
+[[nodiscard]] inline std::string percent_encoded(std::string_view text) {
+    return boost::urls::encode(text, boost::urls::unreserved_chars);
+}
+
 /// Decodes a part of a URL as curl does: a '%' without two hexadecimal digits stands for itself.
+/// Boost.URL refuses such a text, and its decoder is in a library that the browser's build lacks.
 [[nodiscard]] inline std::string percent_decoded(std::string_view text) {
     std::string decoded;
     while (!text.empty()) {

@@ -11,13 +11,13 @@
 #include <utility>
 
 #include "api/text.hpp"
+#include "base/text/percent.hpp"
 #include "daemon/limits.hpp"
 
 namespace grapevine::daemon {
 namespace {
 
 namespace json = boost::json;
-using api::percent_encode;
 using Dialect = InfluxSettings::Dialect;
 
 std::string base_url(const InfluxSettings& settings) {
@@ -27,8 +27,8 @@ std::string base_url(const InfluxSettings& settings) {
 /// "u=U&p=P", or nothing if the server has no users.
 std::string login(const InfluxSettings& settings) {
     if (settings.username.empty()) return "";
-    return fmt::format("u={}&p={}", percent_encode(settings.username),
-                       percent_encode(settings.password));
+    return fmt::format("u={}&p={}", percent_encoded(settings.username),
+                       percent_encoded(settings.password));
 }
 
 const std::string& database_of(const InfluxSettings& settings, const std::string& overlay) {
@@ -119,7 +119,7 @@ InfluxRequest influx_creation(const InfluxSettings& settings, std::string_view o
                 quoted += letter;
             }
             request.url = fmt::format("{}/query?{}&q={}", base_url(settings), login(settings),
-                                      percent_encode("CREATE DATABASE \"" + quoted + "\""));
+                                      percent_encoded("CREATE DATABASE \"" + quoted + "\""));
             break;
         }
         case Dialect::v2:
@@ -136,19 +136,19 @@ InfluxRequest influx_write(const InfluxSettings& settings, std::string_view host
     switch (settings.dialect) {
         case Dialect::v08:
             request.url = fmt::format("{}/db/{}/series?{}", base_url(settings),
-                                      percent_encode(overlay), login(settings));
+                                      percent_encoded(overlay), login(settings));
             request.body = series_of(points);
             break;
         case Dialect::v1:
             request.url =
                 fmt::format("{}/write?db={}&precision=ms&{}", base_url(settings),
-                            percent_encode(database_of(settings, overlay)), login(settings));
+                            percent_encoded(database_of(settings, overlay)), login(settings));
             request.body = lines_of(host_name, points);
             break;
         case Dialect::v2:
             request.url =
                 fmt::format("{}/api/v2/write?org={}&bucket={}&precision=ms", base_url(settings),
-                            percent_encode(settings.org), percent_encode(settings.bucket));
+                            percent_encoded(settings.org), percent_encoded(settings.bucket));
             request.authorization = "Token " + settings.token;
             request.body = lines_of(host_name, points);
             break;

@@ -10,6 +10,7 @@
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "base/text/percent.hpp"
 #include "sim/limits.hpp"
 
 namespace grapevine::sim::lab {
@@ -19,19 +20,6 @@ using Type = Setting::Type;
 
 /// Room for all settings of one experiment as text: a dozen, each at most 40 bytes.
 constexpr std::size_t kSettingsBytesMax = 1024;
-
-/// Decodes percent signs (RFC 3986, section 2.1). Anything that is not an encoding stays as it is.
-std::string decoded(std::string_view text) {
-    std::string plain;
-    while (!text.empty()) {
-        const bool is_code = text.front() == '%' && text.size() >= 3;
-        const auto byte = is_code ? from_hex(text.substr(1, 2)) : Result<Bytes>();
-        const bool is_decoded = byte && !byte->empty();
-        plain += is_decoded ? static_cast<char>(byte->front()) : text.front();
-        text.remove_prefix(is_decoded ? 3 : 1);
-    }
-    return plain;
-}
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
 
@@ -44,7 +32,7 @@ Pairs pairs_of(std::string_view link) {
         std::string_view value = take_part(link, '&');
         if (value.empty()) continue;
         const std::string_view key = take_part(value, '=');
-        pairs.emplace_back(decoded(key), decoded(value));
+        pairs.emplace_back(percent_decoded(key), percent_decoded(value));
     }
     return pairs;
 }
