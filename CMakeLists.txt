@@ -112,8 +112,8 @@ add_library(gv_asio INTERFACE)
 target_link_libraries(gv_asio INTERFACE Boost::headers)
 target_compile_definitions(gv_asio INTERFACE
   BOOST_ASIO_CUSTOM_HANDLER_TRACKING="runtime/asio_hooks.hpp")
-grapevine_module(runtime LABELS threads LINKS gv_base gv_asio OpenSSL::SSL OpenSSL::Crypto
-                 PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
+grapevine_module(runtime LABELS threads LINKS gv_base gv_asio Boost::url OpenSSL::SSL
+                 OpenSSL::Crypto PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
 grapevine_module(api TESTS shell LINKS gv_control gv_client Boost::json Boost::url PkgConfig::RE2)
 grapevine_module(overlay TESTS sim LABELS simulated soak LINKS gv_protocol gv_gossiperl gv_crypto
                  gv_discovery gv_storage gv_control gv_service gv_admission)

@@ -34,7 +34,8 @@ struct RenderFiles {
 Outcome<RenderFiles> read_render_config(const std::filesystem::path& file,
                                         const std::map<std::string, RenderFile>& previous = {});
 
-/// A file that was cut off while it was saved must not empty its target.
+/// A file that was cut off while it was saved must not empty its target, nor one in UTF-16 replace
+/// it.
 Outcome<void> check_source(const std::string& path, std::string_view text);
 
 /// One sentence for each command that is given by its path, and that could not be started now.

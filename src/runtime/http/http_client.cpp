@@ -1,11 +1,7 @@
 #include "runtime/http/http_client.hpp"
 
-#include <algorithm>
-#include <fmt/core.h>
 #include <optional>
 
-#include "base/text.hpp"
-#include "base/text/percent.hpp"
 #include "runtime/http/http_exchange.hpp"
 #include "runtime/net/resolver.hpp"
 
@@ -58,54 +54,6 @@ Outcome<HttpResponse> HttpClient::request(std::string_view method, std::string_v
 
 void interrupt_requests_at(std::stop_token stop) {
     requests_stop = std::move(stop);
-}
-
-std::string HttpUrl::host_and_port() const {
-    return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
-                                               : fmt::format("[{}]:{}", host, port);
-}
-
-Outcome<HttpUrl> HttpUrl::parse(std::string_view url) {
-    const auto not_a_url = [url] {
-        if (url.find_first_of("@?") != std::string_view::npos) {
-            return refuse(Refusal::Code::invalid, "this is not an http or https URL",
-                          "write it like http://127.0.0.1:9470/v1, and percent-encode blanks and "
-                          "the characters / ? # of a password");
-        }
-        return refuse(Refusal::Code::invalid,
-                      fmt::format("\"{}\" is not an http or https URL", url),
-                      "write it like http://127.0.0.1:9470/v1");
-    };
-    if (url.find_first_of(" \r\n\t") != std::string_view::npos) return not_a_url();
-    HttpUrl parsed;
-    std::string_view rest = url.substr(0, url.find('#'));
-    parsed.is_https = rest.starts_with("https://");
-    if (!parsed.is_https && !rest.starts_with("http://")) return not_a_url();
-    rest.remove_prefix(rest.find("//") + 2);
-    std::string_view authority = rest.substr(0, rest.find_first_of("/?"));
-    rest.remove_prefix(authority.size());
-    parsed.target = fmt::format("{}{}", rest.starts_with('/') ? "" : "/", rest);
-    if (const std::size_t at = authority.rfind('@'); at != std::string_view::npos) {
-        const std::string_view user = authority.substr(0, at);
-        if (!user.empty())
-            parsed.credentials = percent_decoded(user) + (user.contains(':') ? "" : ":");
-        authority.remove_prefix(at + 1);
-    }
-
-    const bool is_v6 = authority.starts_with('[');
-    const std::size_t host_end = std::min(authority.find(is_v6 ? ']' : ':'), authority.size());
-    if (is_v6 && host_end == authority.size()) return not_a_url();
-    parsed.host = std::string(authority.substr(0, host_end).substr(is_v6 ? 1 : 0));
-    const std::string_view colon_and_port = authority.substr(host_end + (is_v6 ? 1 : 0));
-    if (!colon_and_port.empty() && !colon_and_port.starts_with(':')) return not_a_url();
-    parsed.port = parsed.is_https ? 443 : 80;
-    if (colon_and_port.size() > 1) {
-        const auto port = parse_number<std::uint16_t>(colon_and_port.substr(1));
-        if (!port) return not_a_url();
-        parsed.port = *port;
-    }
-    if (parsed.host.empty()) return not_a_url();
-    return parsed;
 }
 
 }  // namespace grapevine::runtime

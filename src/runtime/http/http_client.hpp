@@ -11,6 +11,7 @@
 #include "base/error.hpp"
 #include "base/time.hpp"
 #include "runtime/http/http_types.hpp"
+#include "runtime/http/http_url.hpp"
 
 namespace grapevine::runtime {
 
@@ -73,20 +74,5 @@ private:
 /// From now on, the requests of this thread end with a refusal as soon as `stop` is requested. So
 /// another thread can end a stream. The lookup of a name is not interrupted.
 void interrupt_requests_at(std::stop_token stop);
-
-/// The parts of an http or https URL. The default port is that of the scheme, the default path "/".
-struct HttpUrl {
-    bool is_https = false;
-    std::string host;  ///< IPv6 without its brackets.
-    std::uint16_t port = 0;
-    std::string target;  ///< Path and query, without the fragment.
-    /// "user:password", percent-decoded, for Basic authentication. Empty: the URL has none.
-    std::string credentials{};
-
-    /// The form for `resolve_now`: IPv6 in brackets.
-    [[nodiscard]] std::string host_and_port() const;
-    /// The refusal does not quote a URL that can have a secret.
-    static Outcome<HttpUrl> parse(std::string_view url);
-};
 
 }  // namespace grapevine::runtime

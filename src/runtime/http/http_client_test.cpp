@@ -41,6 +41,21 @@ TEST(HttpUrl, a_password_is_decoded_and_a_fragment_dropped) {
     EXPECT_FALSE(contains(describe(HttpUrl::parse("http://me:pa/ss@h").error()), "pa/ss"));
 }
 
+TEST(HttpUrl, path_and_query_keep_bytes_that_the_rfc_forbids) {
+    for (const std::string target : {"/a|b?c={d}&e[]=^\"", "/caf\xc3\xa9?\xff", "/100%?%zz%",
+                                     "/%41%2f/../+", "//a@b:c?u=http://x@[y]"}) {
+        const auto url = HttpUrl::parse("http://h" + target + "#a#%");
+        ASSERT_TRUE(url) << target;
+        EXPECT_EQ(url->target, target);
+    }
+    EXPECT_EQ(HttpUrl::parse("http://me:[1%|@h").value().credentials, "me:[1%|");
+}
+
+TEST(HttpUrl, a_host_may_begin_with_an_address_or_have_a_zone) {
+    for (const std::string server : {"10.0.0.1.nip.io:81", "[fe80::1%eth0]:81", "a_b:81"})
+        EXPECT_EQ(HttpUrl::parse("http://" + server).value().host_and_port(), server);
+}
+
 TEST(HttpClient, the_host_field_has_no_default_port) {
     const TemporaryDirectory folder = TemporaryDirectory::make("gv-client-").value();
     const std::filesystem::path socket = folder.path() / "socket";
@@ -61,9 +76,9 @@ TEST(HttpClient, the_host_field_has_no_default_port) {
 }
 
 TEST(HttpUrl, what_is_none_is_refused_with_an_example) {
-    for (const char* text :
-         {"", "localhost:80", "ftp://x/", "http://", "http://[::1", "http://[::1]x", "http://h:x/",
-          "http://h:70000/", "http://user@/", "http://h/a b", "http://h/\r\nx: y"}) {
+    for (const char* text : {"", "localhost:80", "ftp://x/", "HTTP://h/", "http:/h", "http://",
+                             "http://[::1", "http://[::1]x", "http://h:x/", "http://h:70000/",
+                             "http://user@/", "http://h/a b", "http://h/\r\nx: y"}) {
         const auto refused = HttpUrl::parse(text);
         ASSERT_FALSE(refused.has_value()) << text;
         EXPECT_EQ(refused.error().code, Refusal::Code::invalid);

@@ -132,8 +132,8 @@ void HttpConnection::close_now() {
 // it had no effect. In the other phases, the answer closes the connection, or `await_request`
 // follows.
 void HttpConnection::on_server_stopping() {
-    // Libraries up to 0.6.0 repeat a request after 503, but not after a failed write. So a busy
-    // client of the Unix socket gets a short time for its next request too.
+    // A 503 tells any client that it may repeat its request, which a failed write does not. So a
+    // busy client of the Unix socket gets a short time for its next request too.
     constexpr Duration kLocalGrace = HttpServer::kStopGrace / 10;
     if (phase_ != Phase::idle) return;
     enter(Phase::idle, origin_.process ? kLocalGrace : HttpServer::kStopGrace);

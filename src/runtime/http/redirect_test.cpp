@@ -33,13 +33,18 @@ TEST(Redirect, a_location_is_resolved_as_in_rfc_3986) {
         {"..", "web:81/b/"},
         {"../../../g?a/../b", "web:81/g?a/../b"},
         {"/a b\r?u=http://x", "web:81/a%20b%0D?u=http://x"},
+        {"/../..?a", "web:81/?a"},
+        {"g|{}[%]/caf\xc3\xa9?%#a#b", "web:81/b/c/g|{}[%]/caf%C3%A9?%"},
+        {"%41/%2e%2e/%2f", "web:81/b/c/%41/%2e%2e/%2f"},
+        {"//[fe80::1%eth0]:82/a@b", "[fe80::1%eth0]:82/a@b"},
         {"//other", "other:80/"},
         {"HTTPS://other/x/../y", "other:443/y"}};
     for (const auto& [location, wanted] : cases) {
         const HttpUrl url = redirected(posted(), moved(302, location)).value().url;
         EXPECT_EQ(url.host_and_port() + url.target, wanted) << location;
     }
-    for (const char* location : {"ftp://web/", "mailto:me", "http://", "http://web:x/"})
+    for (const char* location :
+         {"ftp://web/", "mailto:me", "http://", "http://web:x/", "//web:x", "http:g", "a:?"})
         EXPECT_FALSE(redirected(posted(), moved(302, location))) << location;
 }
 
