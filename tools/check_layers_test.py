@@ -59,6 +59,12 @@ class CheckLayersTest(unittest.TestCase):
         self.assert_one({"src/wire/a.cpp": '#include "legacy/a.hpp"\n'}, "not a folder of src/")
         self.assert_one({"src/attic/a.cpp": "\n"}, "src/attic is not in the table")
 
+    def test_a_private_header_is_for_its_folder_and_the_listed_files(self):
+        include = '#include "toml/lexer.hpp"\n'
+        self.assertEqual(self.errors({"src/toml/parse.cpp": include,
+                                      "src/render/formats/places_data.cpp": include}), [])
+        self.assert_one({"src/render/a.cpp": include}, '"toml/lexer.hpp" is private')
+
     def test_pure_rooms_know_no_system_header(self):
         for header in ["thread", "mutex", "random", "sys/socket.h", "unistd.h", "arpa/inet.h",
                        "boost/asio.hpp", "boost/beast/http.hpp", "sqlite3.h", "fstream",

@@ -91,6 +91,8 @@ DEMANDS = {
     "fragment": ("http://{host}/fragment#top", lambda target, _: target == "/fragment"),
     "query": ("http://{host}/query?a=b%20c&d=e@f#top",
               lambda target, _: target == "/query?a=b%20c&d=e@f"),
+    "sloppy": ("http://{host}/sloppy?a=b|c^%&d=%41%zz",
+               lambda target, _: target == "/sloppy?a=b|c^%&d=%41%zz"),
 }
 # The package python3-grpcio serves only the Python of the system.
 GRPC_PYTHON = sys.executable if importlib.util.find_spec("grpc") else "/usr/bin/python3"

@@ -53,6 +53,13 @@ class BadInput(unittest.TestCase):
         self.assert_says(self.agent(text="name = \n"), FAILED, "grapevine.toml:1:",
                          "this is not TOML")
 
+    def test_not_utf8(self):
+        config = self.folder / "ansi.toml"
+        config.write_bytes(b'# ok\nname = "caf\xe9"\n')
+        self.assert_says(run("agent", "--config", config), FAILED,
+                         "ansi.toml is not UTF-8: it has the byte 0xe9 in line 2",
+                         "save it as UTF-8")
+
     def test_bad_value_in_the_environment(self):
         self.assert_says(self.agent(GRAPEVINE_LOG_LEVEL="loud"), FAILED,
                          "GRAPEVINE_LOG_LEVEL: log.level: 'loud' is not known")

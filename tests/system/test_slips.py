@@ -68,12 +68,6 @@ class Slips(unittest.TestCase):
         return result[2]
 
 
-def converted(content, error):
-    """By the command that the error names."""
-    command = re.search(r"iconv -f \S+ -t UTF-8", error)[0].split()
-    return subprocess.run(command, input=content, capture_output=True, check=True).stdout
-
-
 def piped(agent, content, *arguments):
     done = subprocess.run([BINARY, *arguments, "--url", agent.url, "--token", agent.token],
                           input=content, capture_output=True, env=environment(), check=False)
@@ -89,7 +83,7 @@ def certificate(folder):
 
 
 class Encodings(Slips):
-    def test_each_file_works_with_a_mark_and_names_any_other_encoding(self):
+    def test_each_file_works_with_a_mark_and_is_refused_in_another_encoding(self):
         agent = self.demo()
         self.assert_works(run("operator", "new", "--out", self.folder / "made"))
         cert, key = certificate(self.folder)
@@ -114,15 +108,24 @@ class Encodings(Slips):
                 "--http-tls-certificate", file, "--http-tls-key", key)),
         }
         for name, (text, read) in files.items():
-            for encoding, cause in (("utf-16", "UTF-16LE"), ("utf-16-be", "UTF-16BE"),
-                                    ("cp1252", "the byte 0xe9")):
-                if encoding == "cp1252" and text.isascii():
+            text = text.replace("\n", "\r\n")
+            for encoding, byte in (("utf-16", "0xff"), ("utf-16-be", "0x00"), ("cp1252", "0xe9")):
+                # A template is bytes, so only a mark shows UTF-16.
+                if (encoding == "cp1252" and text.isascii()
+                        or (name, encoding) == ("template", "utf-16-be")):
                     continue
+                cause = ("is not PEM" if name == "wide.pem"
+                         else f"is not UTF-8: it has the byte {byte} in line 1")
                 with self.subTest(name=name, encoding=encoding):
-                    content = text.replace("\n", "\r\n").encode(encoding)
-                    error = self.assert_says(read(self.write(name, content)), cause)
-                    # iconv turns the mark of UTF-16 into that of UTF-8.
-                    self.assert_works(read(self.write(name, converted(content, error))))
+                    self.assert_says(read(self.write(name, text.encode(encoding))), cause,
+                                     "save it as UTF-8")
+            with self.subTest(name=name):
+                self.assert_works(read(self.write(name, text.encode("utf-8-sig"))))
+
+    def test_a_pem_file_may_have_comments_in_latin_1(self):
+        cert, _ = certificate(self.folder)
+        authorities = self.write("ca.pem", b"# caf\xe9\n" + cert.read_bytes())
+        self.assert_works(self.demo().run("info", "--ca", authorities))
 
     def test_a_template_in_latin_1_keeps_its_bytes(self):
         done = subprocess.run(
@@ -140,20 +143,21 @@ class Encodings(Slips):
 
         self.assertEqual(put('{"value": "grün"}'.encode("utf-8-sig")).json["value"], "grün")
         self.assertIn("at byte 4", put("{,".encode("utf-8-sig")).json["detail"])
-        for encoding, cause in (("utf-16", "UTF-16LE"), ("cp1252", "the byte 0xe9")):
+        for encoding, cause in (("utf-16", "the byte 0xff"), ("cp1252", "the byte 0xe9")):
             body = '{"value": "café"}'.encode(encoding)
             problem = put(body).json
             self.assertIn(cause, problem["detail"])
-            self.assertEqual(put(converted(body, problem["cure"])).json["value"], "café")
+            self.assertEqual(problem["cure"], "save it as UTF-8")
 
     def test_standard_input_is_stored_as_it_is_and_read_as_text_where_it_is_one(self):
         agent = self.demo()
         self.assert_works(piped(agent, b"\xff\xfe\0\xe9", "state", "put", "bytes", "-"))
         self.assertEqual(agent.ask_overlay("GET", "/state/bytes").json["value_base64"], "//4A6Q==")
-        invitation = self.assert_works(agent.run("invite")).encode("utf-16")
-        error = self.assert_says(piped(agent, invitation, "join", "-", "--timeout", "0"),
-                                 "standard input is encoded in UTF-16LE")
-        self.assert_works(piped(agent, converted(invitation, error), "join", "-", "--timeout", "0"))
+        invitation = self.assert_works(agent.run("invite"))
+        self.assert_says(piped(agent, invitation.encode("utf-16"), "join", "-", "--timeout", "0"),
+                         "standard input is not UTF-8")
+        self.assert_works(piped(agent, invitation.encode("utf-8-sig"), "join", "-",
+                                "--timeout", "0"))
 
     def test_an_argument_that_is_not_utf8_is_named(self):
         agent = self.demo()
