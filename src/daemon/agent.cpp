@@ -29,6 +29,7 @@
 #include "daemon/host/definitions.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/http_adapter.hpp"
+#include "daemon/migration.hpp"
 #include "daemon/named_files.hpp"
 #include "daemon/page_assets.hpp"
 #include "daemon/run_file.hpp"
@@ -565,6 +566,7 @@ Outcome<runtime::Store> open_store(const std::filesystem::path& folder) {
     std::error_code unknown;  // `open` reports it.
     const bool is_new = !std::filesystem::exists(folder / "state.db", unknown);
     runtime::Store store = GV_TRY(runtime::Store::open(folder.string()));
+    GV_TRY_VOID(migrate(store));
     if (is_new) GV_TRY_VOID(make_name_suffix(store));
     return store;
 }

@@ -61,7 +61,7 @@ LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServic
         if (instance.drain) drains_.emplace(id, *instance.drain);
         if (!instance.registration) continue;
         Registration registration = *instance.registration;
-        // 0.2.0 does not see our rows, so after a time with it two rows can have one number.
+        // Two migrated rows can have one number.
         if (!numbers.insert(registration.number).second) registration.number = next_number_++;
         add(now, std::move(registration), instance.checks);
         instances_.at(id).is_stopping = instance.is_stopping;
@@ -232,11 +232,9 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
         earlier.push_back(*held->process);
     }
     wanted.number = held != nullptr ? held->number : next_number_++;
-    wanted.has_old_row = held != nullptr && held->has_old_row;
     const bool is_same = held != nullptr && wanted == *held;
     // Files are read again at each start, and that must not undo what the checks know.
     if (is_same && wanted.is_file) return finish(moment);
-    wanted.has_old_row = wanted.has_old_row && is_same;
     if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) unstored_.insert(id);
     const bool can_be_taken_back = wanted.needs_disk();
     const bool has_moved = held != nullptr && (held->spec.port != wanted.spec.port ||
@@ -260,8 +258,6 @@ LocalServices::Former LocalServices::former_of(const std::string& id) const {
 
 void LocalServices::bring_back(Instant now, Former former) {
     const std::string id = former.registration.spec.id;
-    // A later write may have removed that row.
-    former.registration.has_old_row = false;
     // Otherwise it would keep the fresh checks of its successor.
     if (std::ranges::any_of(former.checks, &Health::Memory::is_ended)) health_.remove(id);
     add(now, std::move(former.registration), former.checks);
@@ -393,7 +389,6 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
                 holder.ask_to_end_at = moment.now + std::chrono::milliseconds(*wanted->drain_ms);
         }
         if (id.empty()) continue;
-        if (std::exchange(instance.registration.has_old_row, false)) unstored_.insert(each);
         // A stop that no connection owns may have been given up.
         if (!wanted && std::exchange(instance.is_stopping, false)) unstored_.insert(each);
     }

@@ -11,7 +11,6 @@ using namespace std::chrono_literals;
 /// The instances of one host, its disk and its clocks.
 struct LocalServicesTest : ::testing::Test {
     std::map<std::string, std::map<std::string, Bytes>> disk;
-    std::map<std::string, StoredInstance> old_rows;
     bool is_disk_full = false;
     std::size_t stores = 0;
     std::vector<LocalServices::Tell> told;
@@ -27,13 +26,9 @@ struct LocalServicesTest : ::testing::Test {
             for (const auto& [key, value] : disk[bucket]) entries.push_back({key, value});
             return entries;
         };
-        std::erase_if(old_rows, [&](const auto& row) {
-            return !disk[store.old_bucket()].contains(row.first);
-        });
-        const StoredServices stored =
-            store.load(moment, {.instances = read(store.instances_bucket()),
-                                .drain = read(store.drain_bucket()),
-                                .old = old_rows});
+        const StoredServices stored = store.load(
+            moment,
+            {.instances = read(store.instances_bucket()), .drain = read(store.drain_bucket())});
         damaged = stored.damaged;
         return std::make_unique<LocalServices>(moment.now, store, stored, 1);
     }
@@ -459,27 +454,6 @@ TEST_F(LocalServicesTest, a_full_host_makes_room_only_with_what_has_ended) {
     local->process_ended(moment, "7", "ended");
     put("web");
     EXPECT_EQ(local->find("7"), nullptr);
-}
-
-TEST_F(LocalServicesTest, a_row_of_the_last_release_stays_until_its_instance_changes) {
-    for (const char* id : {"db", "gone", "web"}) {
-        disk["services/demo"][id] = {};
-        Registration& old = old_rows[id].registration.emplace(registration(id, {"ttl"}));
-        old.number = static_cast<std::uint32_t>(old_rows.size());
-        old.has_old_row = true;
-    }
-    local = load();
-    report(Status::warning);
-    ASSERT_TRUE(local->report(moment, "gone", {}));
-    take_out("db");
-    drain();
-    EXPECT_FALSE(disk["services/demo"].contains("db"));
-    EXPECT_TRUE(disk["services/demo"].contains("web"));
-    disk["services/demo"].erase("gone");  // As 0.2.0 would after a step back.
-    restart();
-    EXPECT_EQ(status(), Status::warning);
-    EXPECT_EQ(view("db").status, Status::maintenance);
-    EXPECT_EQ(local->find("gone"), nullptr);
 }
 
 Registration host_check(const std::string& name) {

@@ -17,7 +17,7 @@ namespace grapevine::service {
 namespace {
 
 constexpr std::uint8_t kStoredFormat = 1;
-/// 0.2.0 takes the first key of that bucket for the reason, so the others must sort after it.
+/// `load` begins a drain at its reason, so the other keys must sort after this one.
 constexpr const char* kReasonKey = "host";
 constexpr const char* kSinceKey = "since";
 constexpr const char* kServicesKey = "services";
@@ -100,8 +100,8 @@ void check_fields(auto& coder, Of<control::ServiceCheck> auto& check) {
     labels_field(coder, check.headers);
     coder.flag("check.insecure", check.is_certificate_ignored);
     texts_field(coder, check.command);
-    // Older daemons refuse the whole row for numbers that only Consul's rules allow. The true ones
-    // follow at its end.
+    // This place holds only numbers within the native ranges. Those that only Consul's rules allow
+    // follow at the end of the row.
     control::ServiceCheck nearest = check.consul ? control::within_native_ranges(check) : check;
     numbers_fields(coder, nearest);
     coder.store(check, std::move(nearest));
@@ -297,22 +297,7 @@ Result<bool> read_stored(const TimeBase& base, Moment moment, const storage::Ent
     return is_same_boot;
 }
 
-/// A row of 0.2.0 decides about registration and drain; only the results of checks can be ours.
-void take_old_rows(std::map<std::string, StoredInstance> old, StoredServices& stored) {
-    // 0.2.0 has run since, and has deregistered these.
-    std::erase_if(stored.instances, [&](const auto& entry) {
-        const auto& registration = entry.second.registration;
-        return registration && registration->has_old_row && !old.contains(entry.first);
-    });
-    for (auto& [id, row] : old) {
-        StoredInstance& ours = stored.instances[id];
-        if (ours.registration == row.registration) row.checks = std::move(ours.checks);
-        ours = std::move(row);
-    }
-}
-
-/// 0.2.0 took reasons of any length. It also does not count our rows, so after a time with it there
-/// can be too many.
+/// Migrated rows can have reasons of any length, and can be too many.
 void hold_to_limits(StoredServices& stored) {
     if (stored.host_drain) shorten(stored.host_drain->reason, kDrainReasonBytesMax);
     std::size_t count = 0;
@@ -350,8 +335,6 @@ void ServiceStore::save(Moment moment, const std::string& id, const StoredInstan
     } else {
         batch.writes.push_back({instances_bucket(), id, std::nullopt});
     }
-    if (!instance.registration || !instance.registration->has_old_row)
-        batch.writes.push_back({old_bucket(), id, std::nullopt});
 }
 
 void ServiceStore::save(Moment moment, MemberId id, const std::optional<StoredHost>& host,
@@ -377,21 +360,26 @@ void ServiceStore::save(Moment moment, const StoredReaders& readers, storage::Ba
     batch.writes.push_back(stored_write(base_, moment, readers_bucket(), "all", readers));
 }
 
-StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
+std::optional<StoredInstance> ServiceStore::read(Moment moment, const storage::Entry& entry) const {
+    StoredInstance instance;
+    const auto is_same_boot = read_stored(base_, moment, entry, instance);
+    const auto& registration = instance.registration;
+    if (!is_same_boot || (registration && !control::completed_as_stored(registration->spec)))
+        return std::nullopt;
+    if (!*is_same_boot)
+        std::erase_if(instance.checks, [](const auto& check) { return !check.is_ended; });
+    return instance;
+}
+
+StoredServices ServiceStore::load(Moment moment, const Buckets& buckets) const {
     StoredServices stored;
     for (const storage::Entry& entry : buckets.instances) {
-        StoredInstance instance;
-        const auto is_same_boot = read_stored(base_, moment, entry, instance);
-        const auto& registration = instance.registration;
-        if (!is_same_boot || (registration && !control::completed_as_stored(registration->spec))) {
+        if (auto instance = read(moment, entry)) {
+            stored.instances.emplace(entry.key, *std::move(instance));
+        } else {
             stored.damaged.push_back(entry.key);
-            continue;
         }
-        if (!*is_same_boot)
-            std::erase_if(instance.checks, [](const auto& check) { return !check.is_ended; });
-        stored.instances.emplace(entry.key, std::move(instance));
     }
-    take_old_rows(std::move(buckets.old), stored);
     for (const storage::Entry& entry : buckets.hosts) {
         StoredHost host;
         const auto id = parse_number<std::uint64_t>(entry.key, 16);

@@ -22,7 +22,6 @@
 //     service-hosts/OVERLAY  by member: a host that has instances or is dead
 //     readers/OVERLAY        who on this host holds a list of which service, or an evicted host
 //     maintenance/OVERLAY    why and for which time all instances of this host are taken out
-//     services/OVERLAY       by id: an instance as 0.2.0 stored it; the daemon reads these
 //
 // The first three have a checksum and begin with the number of their format. Later releases may add
 // fields at the end.
@@ -52,7 +51,7 @@ struct Process {
 /// An operator has taken something out of the lists.
 struct Drain {
     std::string reason;
-    WallTime at{};  ///< Zero if 0.2.0 stored it.
+    WallTime at{};  ///< Zero if it is not known.
     /// The service that its id belongs to. Empty for the whole host, or if it is not known.
     std::string service{};
     /// The id that its program shared with others, so that `restore` finds it after its end.
@@ -67,7 +66,7 @@ struct Registration {
     control::ServiceSpec spec;
     std::uint32_t number = 0;  ///< See PublishedInstance.
     bool is_file = false;
-    /// 0.2.0 has stored it too. That row stays while it is true, for those who go back to 0.2.0.
+    /// Set only in rows of schema 1, for daemon/migration.hpp.
     bool has_old_row = false;
     std::optional<Process> process{};
     control::Applicant by{};
@@ -168,10 +167,8 @@ public:
     [[nodiscard]] std::string hosts_bucket() const { return "service-hosts/" + overlay_; }
     [[nodiscard]] std::string drain_bucket() const { return "maintenance/" + overlay_; }
     [[nodiscard]] std::string readers_bucket() const { return "readers/" + overlay_; }
-    [[nodiscard]] std::string old_bucket() const { return "services/" + overlay_; }
     [[nodiscard]] const TimeBase& base() const { return base_; }
 
-    /// Also removes the row of 0.2.0, unless the registration says that it has one.
     void save(Moment moment, const std::string& id, const StoredInstance& instance,
               storage::Batch& batch) const;
     /// Nothing: it is removed.
@@ -184,14 +181,14 @@ public:
         std::vector<storage::Entry> instances{};
         std::vector<storage::Entry> hosts{};
         std::vector<storage::Entry> drain{};
-        /// The rows of 0.2.0, as the daemon has read them. They are newer than ours, because each
-        /// change of ours removes the row.
-        std::map<std::string, StoredInstance> old{};
         std::vector<storage::Entry> readers{};
     };
-    /// Damaged hosts are left out: other members know them. The result keeps the limits of this
-    /// release, whichever release wrote the rows: long reasons of drains are cut.
-    [[nodiscard]] StoredServices load(Moment moment, Buckets buckets) const;
+    /// Damaged hosts are left out: other members know them. The result keeps the limits, whatever
+    /// the rows hold: long reasons of drains are cut.
+    [[nodiscard]] StoredServices load(Moment moment, const Buckets& buckets) const;
+    /// One row of the instances, as it is. Nothing if it is damaged.
+    [[nodiscard]] std::optional<StoredInstance> read(Moment moment,
+                                                     const storage::Entry& entry) const;
 
 private:
     std::string overlay_;

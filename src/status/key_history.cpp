@@ -14,7 +14,6 @@
 namespace grapevine::status {
 namespace {
 
-constexpr std::uint8_t kKeyHistoryFormat = 1;
 /// What a row, and each of its versions, costs in SQLite or in memory apart from its texts.
 constexpr std::size_t kKeyRowBytes = 192;
 constexpr std::size_t kKeyVersionOverheadBytes = 96;
@@ -38,8 +37,7 @@ bool cut_value(std::string& value, std::size_t bytes_max) {
 }  // namespace
 
 void fields(auto& coder, Of<KeyHistory::Row> auto& row) {
-    coder.constant("key_history.format", kKeyHistoryFormat);
-    coder.fixed("key_history.recorder", row.recorder);
+    coder.constant("key_history.format", KeyHistory::kFormat);
     coder.list("key_history.versions", row.versions, kKeyVersionsMax, [&](auto& version) {
         coder.fixed("version.at", version.at_ms);
         coder.flag("version.is_deleted", version.is_deleted);
@@ -61,13 +59,6 @@ KeyHistory::KeyHistory(std::string overlay, std::vector<std::string> prefixes,
         const bool is_kept = row && covers(entry.key);
         replace(entry.key, is_kept ? *std::move(row) : Row());
         if (is_kept) unsaved_.erase(entry.key);
-    }
-}
-
-void KeyHistory::start(MemberId self) {
-    self_ = self;
-    for (auto key = key_after(""); key; key = key_after(*key)) {
-        if (rows_.at(*key).recorder != self) replace(*key, {});
     }
 }
 
@@ -107,7 +98,7 @@ void KeyHistory::observe(const std::string& key, control::KeyVersion present) {
         return;
     if (versions.size() == kKeyVersionsMax) versions.pop_back();
     versions.insert(versions.begin(), std::move(present));
-    replace(key, {self_, std::move(versions)});
+    replace(key, {std::move(versions)});
     while (bytes_ > kKeyHistoryBytesMax) replace(std::string(by_last_change_.begin()->second), {});
 }
 
@@ -117,7 +108,7 @@ void KeyHistory::wipe(const std::string& prefix, std::int64_t before_ms) {
         if (!key->starts_with(prefix)) continue;
         auto versions = versions_of(*key);
         const auto is_old = [&](const auto& version) { return version.at_ms < before_ms; };
-        if (std::erase_if(versions, is_old) > 0) replace(*key, {self_, std::move(versions)});
+        if (std::erase_if(versions, is_old) > 0) replace(*key, {std::move(versions)});
     }
 }
 
@@ -130,8 +121,6 @@ storage::Batch KeyHistory::take_writes() {
                 ? storage::Write{bucket_of(overlay_), key, std::nullopt}
                 : storage::checked_write(bucket_of(overlay_), key, encode_fields(row->second)));
     }
-    if (!batch.writes.empty() && !std::exchange(is_indexed_, true))
-        batch.writes.push_back(storage::checked_write(kIndexBucket, overlay_, {}));
     return batch;
 }
 

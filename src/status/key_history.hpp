@@ -22,15 +22,12 @@ namespace grapevine::status {
 /// records what differs from the newest version. So the value before a key's first change is known,
 /// and a tool that writes the same value every hour displaces nothing.
 ///
-/// The bucket `key-history/OVERLAY` has one row with a checksum for each key. A row names the
-/// member that recorded it. Earlier releases do not know the bucket, but they erase the identity
-/// when they remove the overlay, and so the rows of another member are dropped.
+/// The bucket `key-history/OVERLAY` has one row with a checksum for each key.
 ///
 /// Bounds: kKeyVersionsMax, kKeyVersionBytesMax and kKeyHistoryBytesMax.
 class KeyHistory {
 public:
-    /// The bucket that names the overlays which have a history.
-    static constexpr const char* kIndexBucket = "key-histories";
+    static constexpr std::uint8_t kFormat = 2;  ///< The first byte of a row.
     [[nodiscard]] static std::string bucket_of(const std::string& overlay) {
         return "key-history/" + overlay;
     }
@@ -38,8 +35,6 @@ public:
     /// Drops the stored rows that are damaged, or are not below `prefixes`.
     KeyHistory(std::string overlay, std::vector<std::string> prefixes,
                const std::vector<storage::Entry>& stored);
-    /// The first call. Drops the rows that another member has recorded.
-    void start(MemberId self);
 
     [[nodiscard]] const std::vector<std::string>& prefixes() const { return prefixes_; }
     [[nodiscard]] bool covers(std::string_view key) const;
@@ -65,7 +60,6 @@ public:
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
     struct Row {
-        MemberId recorder;
         std::vector<control::KeyVersion> versions;  ///< The newest first.
     };
 
@@ -75,13 +69,11 @@ private:
 
     std::string overlay_;
     std::vector<std::string> prefixes_;
-    MemberId self_;
     std::map<std::string, Row> rows_;
     std::set<std::pair<std::int64_t, std::string>> by_last_change_;
     std::size_t bytes_ = 0;
     std::map<std::string, std::int64_t> wiped_before_ms_;  ///< By prefix.
     std::set<std::string> unsaved_;
-    bool is_indexed_ = false;
 };
 
 /// The line of the timeline for one change.

@@ -10,8 +10,6 @@ namespace {
 using Texts = std::vector<std::string>;
 
 struct KeyHistoryTest : ::testing::Test {
-    KeyHistoryTest() { history.start(MemberId(1)); }
-
     void put(const std::string& key, std::string value) {
         history.observe(key, {.at_ms = ++now_ms, .value = std::move(value), .host = "beta"});
     }
@@ -23,15 +21,13 @@ struct KeyHistoryTest : ::testing::Test {
     }
     void save() {
         for (const storage::Write& write : history.take_writes().writes) {
-            if (write.bucket != KeyHistory::bucket_of("prod")) continue;
             std::erase_if(disk, [&](const auto& entry) { return entry.key == write.key; });
             if (write.value) disk.push_back({write.key, *write.value});
         }
     }
-    void restart(MemberId self = MemberId(1), Texts prefixes = {"flags/"}) {
+    void restart(Texts prefixes = {"flags/"}) {
         save();
         history = KeyHistory("prod", std::move(prefixes), disk);
-        history.start(self);
     }
 
     std::int64_t now_ms = 1000;
@@ -99,17 +95,14 @@ TEST_F(KeyHistoryTest, a_wipe_removes_the_older_values_below_its_prefix_from_the
     EXPECT_EQ(disk.size(), 2U);
 }
 
-TEST_F(KeyHistoryTest, rows_that_are_damaged_or_of_another_prefix_or_member_are_erased) {
+TEST_F(KeyHistoryTest, rows_that_are_damaged_or_of_another_prefix_are_erased) {
     for (const char* key : {"flags/a", "flags/b", "flags/bad"}) put(key, "on");
     save();
     disk.back().value.back() ^= 1U;
-    restart(MemberId(1), {"flags/b"});
+    restart({"flags/b"});
     save();
     ASSERT_EQ(disk.size(), 1U);
     EXPECT_EQ(values("flags/b"), Texts{"on"});
-    restart(MemberId(2));
-    save();
-    EXPECT_TRUE(disk.empty());
 }
 
 TEST_F(KeyHistoryTest, the_changes_of_all_keys_are_listed_newest_first) {

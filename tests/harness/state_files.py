@@ -26,12 +26,13 @@ def stored_values(folder: pathlib.Path, key: str) -> list[bytes]:
 
 
 def to_first_layout(database: pathlib.Path) -> None:
-    """As the release eab10b4 made it."""
+    """Gives the database the table and the schema of state folder 1."""
     change(database, """
         ALTER TABLE entries RENAME TO newer;
         CREATE TABLE entries(bucket TEXT NOT NULL, key TEXT NOT NULL, value BLOB NOT NULL,
                              PRIMARY KEY(bucket, key)) WITHOUT ROWID;
-        INSERT INTO entries SELECT * FROM newer; DROP TABLE newer; VACUUM;""")
+        INSERT INTO entries SELECT * FROM newer; DROP TABLE newer; VACUUM;
+        PRAGMA user_version=1;""")
 
 
 def disk_bytes(folder: pathlib.Path) -> int:

@@ -164,7 +164,7 @@ def test_while_an_old_folder_is_converted() -> None:
         before = {"state.db": (agent.state / "state.db").read_bytes()}
         (agent.folder / "journal").unlink()
         agent.start()
-        eventually(lambda: "was converted" in agent.log(), "the folder is converted")
+        eventually(lambda: "was migrated" in agent.log(), "the folder is converted")
         check_cuts(before, journal_of(agent), {0: held})
 
 

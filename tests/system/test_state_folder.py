@@ -50,24 +50,25 @@ class StateFolder(unittest.TestCase):
         os.truncate(self.log, self.log.stat().st_size - 100)
         self.assertEqual(self.agent.start().ask_overlay("GET", "/state/whole").status, 200)
 
-    def test_an_old_folder_shrinks_or_is_used_as_it_is(self) -> None:
+    def test_an_old_folder_is_migrated_only_with_a_copy_and_shrinks(self) -> None:
         values = {f"key{number}": "v" * 1100 for number in range(500)}
         self.agent.start().ask_overlay("POST", "/state", {"values": values})
         dump = self.agent.run("state", "dump")
         self.agent.stop()
         to_first_layout(self.database)
-        before = disk_bytes(self.agent.state)
+        before = self.database.read_bytes()
         obstacle = self.agent.state / "state.db.new"
         obstacle.mkdir()
-        self.assertEqual(self.agent.start().run("state", "dump"), dump)
-        self.assert_logged("keeps its old layout")
-        self.assertEqual(self.agent.run("record", "set", "in", "the log")[0], 0)
-        self.agent.kill()
+        self.agent.launch()
+        self.assertEqual(self.agent.process.wait(PATIENCE), 1)
+        self.assertIn("must be copied and migrated", self.agent.log())
+        self.assertEqual(self.database.read_bytes(), before)
         obstacle.rmdir()
         self.assertEqual(self.agent.start().run("state", "dump"), dump)
-        self.assertEqual(self.agent.run("record", "get", "in")[1], "the log\n")
+        self.assert_logged("state.db.before-2 is the way back")
         self.agent.stop()
-        self.assertLess(disk_bytes(self.agent.state), before / 3)
+        (self.agent.state / "state.db.before-2").unlink()
+        self.assertLess(disk_bytes(self.agent.state), len(before) / 3)
 
     def test_a_file_that_is_no_token_is_never_overwritten(self) -> None:
         mine = self.agent.folder / "mine"

@@ -156,10 +156,6 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
         if (entry.is_retired) entry.state = OverlayState::left;
     }
 
-    if (const auto erased = erase_orphaned_key_histories(store_); !erased) {
-        runtime::log::warn("store", "the old values of a removed overlay's keys may remain: {}",
-                           erased.error().message);
-    }
     read_services();
     seed_commands_.configure(config_);
     launcher_.set_bridges();

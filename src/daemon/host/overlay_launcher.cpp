@@ -62,7 +62,7 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(store.erase(admission::bucket_of(name)));
     GV_TRY_VOID(erase_services(store, name));
     GV_TRY_VOID(store.erase(status::History::bucket_of(name)));
-    GV_TRY_VOID(erase_key_history(store, name));
+    GV_TRY_VOID(store.erase(status::KeyHistory::bucket_of(name)));
     return store.erase(sessions_bucket_of(name));
 }
 

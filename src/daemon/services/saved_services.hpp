@@ -1,11 +1,9 @@
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "daemon/store_gate.hpp"
 #include "service/stored.hpp"
-#include "storage/batch.hpp"
 
 // Reads and erases what is stored of the services of an overlay. See service/stored.hpp.
 namespace grapevine::daemon {
@@ -16,9 +14,6 @@ namespace grapevine::daemon {
 [[nodiscard]] Outcome<service::StoredServices> load_services(StoreGate& store,
                                                              const service::ServiceStore& layout,
                                                              service::Moment moment);
-/// A row of 0.2.0, which is JSON. Nothing if it is damaged. `boot`: the present one of the machine.
-[[nodiscard]] std::optional<service::StoredInstance> parse_old_service(const storage::Entry& entry,
-                                                                       const std::string& boot);
 
 Outcome<void> erase_services(StoreGate& store, const std::string& overlay);
 

@@ -20,7 +20,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr int kSchemaVersion = 1;
+// Raise it when a release would misread what its successor stores.
+constexpr int kSchemaVersion = 2;
 // Identifies the file for `file` and for people with a hex dump: "GRPV".
 constexpr int kApplicationId = 0x47525056;
 constexpr int kBusyTimeoutMs = 1000;
@@ -39,8 +40,7 @@ constexpr const char* kWriteSettings =
     "PRAGMA wal_autocheckpoint=256;"
     "PRAGMA journal_size_limit=1048576;";
 
-// The first layout was this table WITHOUT ROWID, where a row above 1,002 bytes takes a page of its
-// own. The same statements work on both, so both are schema 1.
+// Not WITHOUT ROWID, where a row above 1,002 bytes takes a page of its own.
 constexpr const char* kSchema =
     "CREATE TABLE entries(bucket TEXT NOT NULL, key TEXT NOT NULL, value BLOB NOT NULL,"
     " PRIMARY KEY(bucket, key));";
@@ -220,11 +220,12 @@ Outcome<bool> is_first_start(const fs::path& file) {
     return std::unexpected(refuse_damaged(file, "the file is missing, but its log exists"));
 }
 
-Outcome<void> install_draft(const fs::path& file) {
+/// Gives the draft of `file` the name `target`.
+Outcome<void> install_draft(const fs::path& file, const fs::path& target) {
     // The log of the old file must be gone from the disk first, or it is applied to the new one.
     GV_TRY_VOID(sync_path(file.parent_path()));
-    if (::rename(draft_of(file).c_str(), file.c_str()) == 0) return sync_path(file.parent_path());
-    return std::unexpected(system_refusal(fmt::format("cannot write {}", file.string()), errno));
+    if (::rename(draft_of(file).c_str(), target.c_str()) == 0) return sync_path(file.parent_path());
+    return std::unexpected(system_refusal(fmt::format("cannot write {}", target.string()), errno));
 }
 
 }  // namespace
@@ -267,13 +268,13 @@ struct Store::State {
         return run(kWriteSettings);
     }
 
-    /// Makes our file, with the entries of `source` if that is open.
+    /// Makes our file, with the schema of `source`, and its entries if it is open.
     Outcome<void> create_from(State& source) {
         GV_TRY_VOID(make_private_file(file));
         GV_TRY_VOID(connect());
         GV_TRY_VOID(run(fmt::format("PRAGMA journal_mode=OFF; BEGIN; {} PRAGMA user_version={};"
                                     "PRAGMA application_id={};",
-                                    kSchema, kSchemaVersion, kApplicationId)
+                                    kSchema, source.version, kApplicationId)
                             .c_str()));
         if (source.database) GV_TRY_VOID(copy_entries(source));
         GV_TRY_VOID(run("COMMIT; PRAGMA journal_mode=WAL"));
@@ -313,23 +314,32 @@ struct Store::State {
         return written;
     }
 
+    /// The table of state folder 1 is WITHOUT ROWID. Only a new file gives its space back.
     Outcome<void> convert_first_layout() {
         const int old_tables =
             GV_TRY(read_number("SELECT count(*) FROM sqlite_master WHERE name='entries' AND sql "
                                "LIKE '%WITHOUT ROWID'"));
         if (old_tables == 0) return {};
-        auto written = run("PRAGMA wal_checkpoint(TRUNCATE)");
-        if (written) written = write_draft();
-        if (!written) {
-            log::warn("store",
-                      "{} keeps its old layout, which takes more space, until the next start: {}",
-                      file.string(), written.error().message);
-            return {};
-        }
+        GV_TRY_VOID(run("PRAGMA wal_checkpoint(TRUNCATE)"));
+        GV_TRY_VOID(write_draft());
+        for (Statement* each : {&get, &list, &overwrite, &put, &erase, &clear}) each->reset();
         database.reset();
-        GV_TRY_VOID(install_draft(file));
-        log::info("store", "{} was converted to a more compact layout", file.string());
-        return open_checked();
+        GV_TRY_VOID(install_draft(file, file));
+        GV_TRY_VOID(open_checked());
+        current = Durability::flush;
+        return prepare_statements();
+    }
+
+    Outcome<void> migrate(std::span<const StoreWrite> writes, const fs::path& copy) {
+        GV_TRY_VOID(write_draft());
+        GV_TRY_VOID(install_draft(file, copy));
+        GV_TRY_VOID(convert_first_layout());
+        GV_TRY_VOID(choose(Durability::flush));
+        GV_TRY_VOID(run("BEGIN IMMEDIATE"));
+        for (const StoreWrite& change : writes) GV_TRY_VOID(write(change));
+        GV_TRY_VOID(run(fmt::format("PRAGMA user_version={}; COMMIT", kSchemaVersion).c_str()));
+        version = kSchemaVersion;
+        return {};
     }
 
     Outcome<int> read_number(std::string_view sql) {
@@ -349,18 +359,20 @@ struct Store::State {
     }
 
     Outcome<void> check_schema() {
-        const int version = GV_TRY(read_number("PRAGMA user_version"));
+        version = GV_TRY(read_number("PRAGMA user_version"));
         if (version > kSchemaVersion) {
             return refuse(
                 Refusal::Code::conflict,
                 fmt::format(
                     "{} was written by a newer version (schema {}; this version supports {})",
                     file.string(), version, kSchemaVersion),
-                "run that version or a later one");
+                fmt::format("run that version or a later one; to go back, restore {}.before-{} as "
+                            "the guide to upgrades says",
+                            file.filename().string(), kSchemaVersion + 1));
         }
         const int tables =
             GV_TRY(read_number("SELECT count(*) FROM sqlite_master WHERE name='entries'"));
-        if (version == kSchemaVersion && tables == 1) return {};
+        if (version > 0 && tables == 1) return {};
         return std::unexpected(refuse_damaged(file, "it does not have the tables of Grapevine"));
     }
 
@@ -442,6 +454,7 @@ struct Store::State {
     Statement put;
     Statement erase;
     Statement clear;
+    int version = kSchemaVersion;
     Durability current = Durability::flush;
     /// The log may have lazy writes, also of an earlier process, that are not on the disk.
     bool has_unsynced = true;
@@ -454,7 +467,7 @@ Outcome<Store> Store::open(const fs::path& folder) {
     state->lock = GV_TRY(lock_folder(folder));
     if (GV_TRY(is_first_start(state->file))) {
         GV_TRY_VOID(state->write_draft());
-        GV_TRY_VOID(install_draft(state->file));
+        GV_TRY_VOID(install_draft(state->file, state->file));
     }
     // A conversion must replace the file, not a link to it.
     if (std::error_code failure; fs::is_symlink(state->file, failure)) {
@@ -462,7 +475,6 @@ Outcome<Store> Store::open(const fs::path& folder) {
     }
     close_to_others(folder, state->file);
     GV_TRY_VOID(state->open_checked());
-    GV_TRY_VOID(state->convert_first_layout());
     GV_TRY_VOID(state->prepare_statements());
     return Store(std::move(state));
 }
@@ -497,6 +509,41 @@ Outcome<std::vector<StoreEntry>> Store::list(std::string_view bucket, std::strin
         }
         entries.push_back({use.text(0), use.blob(1)});
     }
+}
+
+Outcome<std::vector<std::string>> Store::buckets() const {
+    const Statement statement =
+        GV_TRY(state_->prepare("SELECT DISTINCT bucket FROM entries ORDER BY bucket"));
+    const Use use(statement);
+    std::vector<std::string> names;
+    for (int code = 0; (code = use.step()) != SQLITE_DONE;) {
+        if (code != SQLITE_ROW)
+            return std::unexpected(refuse(state_->database.get(), state_->file));
+        names.push_back(use.text(0));
+    }
+    return names;
+}
+
+bool Store::is_current() const {
+    return state_->version == kSchemaVersion;
+}
+
+Outcome<void> Store::migrate(std::span<const StoreWrite> writes) {
+    assert(!is_current());
+    const std::string file = state_->file.string();
+    const std::string copy = fmt::format("{}.before-{}", file, kSchemaVersion);
+    if (const auto migrated = state_->migrate(writes, copy); !migrated) {
+        return refuse(migrated.error().code,
+                      fmt::format("{} must be copied and migrated for this version, but {}", file,
+                                  migrated.error().message),
+                      "nothing is lost; let the daemon write a copy of that size there, and start "
+                      "it again");
+    }
+    log::info("store",
+              "{} was migrated; {} is the way back, and holds keys, so delete it when you no "
+              "longer need it",
+              file, copy);
+    return {};
 }
 
 Outcome<void> Store::apply(std::span<const StoreWrite> writes, Durability durability) {

@@ -43,7 +43,7 @@ struct StoreEntry {
 /// Only one process at a time can use the folder (a lock on the file `lock`, which the kernel
 /// releases at the end of the process). It is created if it is missing: folder 0700, files 0600.
 /// Opening checks the whole database. One that is damaged, empty or without its table is refused
-/// and not changed. One with the first layout is converted if the disk has room.
+/// and not changed. So is one of a later schema. One of an earlier schema opens, for `migrate`.
 ///
 /// It has no size limit: each kind of data has its own. One thread at a time. Memory: about 300
 /// KiB, whatever the size of the database.
@@ -62,6 +62,16 @@ public:
     [[nodiscard]] Outcome<std::vector<StoreEntry>> list(
         std::string_view bucket, std::string_view from = {},
         std::size_t count_max = std::numeric_limits<std::ptrdiff_t>::max()) const;
+
+    /// The names of the buckets that have entries, in order.
+    [[nodiscard]] Outcome<std::vector<std::string>> buckets() const;
+
+    /// Whether the database has the present schema, which is its `user_version`.
+    [[nodiscard]] bool is_current() const;
+    /// Copies a database that is not current to `state.db.before-SCHEMA`. Then it applies the
+    /// writes and takes the present schema, in one flushed transaction. After a refusal, close the
+    /// store.
+    Outcome<void> migrate(std::span<const StoreWrite> writes);
 
     /// If it refuses (disk full, input or output error), nothing of it has happened, and a later
     /// call may succeed. A flush also covers all earlier writes, even if it changes nothing.

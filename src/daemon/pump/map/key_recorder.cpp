@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "protocol/notices.hpp"
-#include "storage/overlay_image.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -28,7 +27,6 @@ KeyRecorder::~KeyRecorder() {
 
 void KeyRecorder::start(status::KeyHistory history) {
     history_ = std::move(history);
-    history_.start(std::as_const(pump_.overlay).node().membership().self());
     observe_all();
 }
 
@@ -108,8 +106,7 @@ void KeyRecorder::observe_new_keys(const std::string& prefix) {
         ignore_end_of_scan);
 }
 
-// From the notices and not from the map's reports, because a wipe may find no key in the map, or
-// may have been obeyed by an earlier release.
+// From the notices and not from the map's reports, because a wipe may find no key in the map.
 void KeyRecorder::follow_wipes() {
     for (const protocol::WipeOrder& order : std::as_const(pump_.overlay).node().notices().wipes()) {
         if (!order.part.starts_with(protocol::kStatePart)) continue;
@@ -161,19 +158,6 @@ std::vector<control::HistoryEntry> KeyRecorder::changes(const control::HistoryQu
     for (const auto& [key, version] : history_.changes(question))
         entries.push_back(status::history_entry_of(*key, with_host(*version)));
     return entries;
-}
-
-Outcome<void> erase_key_history(StoreGate& store, const std::string& overlay) {
-    GV_TRY_VOID(store.erase(status::KeyHistory::bucket_of(overlay)));
-    return store.apply({{{status::KeyHistory::kIndexBucket, overlay, std::nullopt}}});
-}
-
-Outcome<void> erase_orphaned_key_histories(StoreGate& store) {
-    for (const storage::Entry& named : GV_TRY(store.list(status::KeyHistory::kIndexBucket))) {
-        if (GV_TRY(store.list(storage::bucket_of(named.key))).empty())
-            GV_TRY_VOID(erase_key_history(store, named.key));
-    }
-    return {};
 }
 
 }  // namespace grapevine::daemon

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "daemon/pump/pump_context.hpp"
-#include "daemon/store_gate.hpp"
 #include "status/key_history.hpp"
 
 namespace grapevine::daemon {
@@ -45,10 +44,5 @@ private:
     status::KeyHistory history_{"", {}, {}};
     Instant tick_at_{};
 };
-
-/// Erases the history of the keys of one overlay.
-Outcome<void> erase_key_history(StoreGate& store, const std::string& overlay);
-/// The same for the overlays that an earlier release has removed. Call it before any is opened.
-Outcome<void> erase_orphaned_key_histories(StoreGate& store);
 
 }  // namespace grapevine::daemon
