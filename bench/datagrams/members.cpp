@@ -40,6 +40,7 @@ overlay::Start start_of(int number) {
     start.fresh_identity.fill(static_cast<std::uint8_t>(number + 1));
     start.boot = Boot(static_cast<std::uint64_t>(number) + 1);
     start.cookie_secret.fill(static_cast<std::uint8_t>(number + 1));
+    start.boot_key.fill(static_cast<std::uint8_t>(number + 1));
     start.seed = static_cast<std::uint64_t>(number) + 1;
     return start;
 }
@@ -48,16 +49,33 @@ crypto::KeyRing ring() {
     return *crypto::KeyRing::make(std::string(kOverlayName), {overlay_key()});
 }
 
+namespace {
+
+crypto::SubKey key_to_first(int number) {
+    const overlay::Start sender = start_of(number);
+    const overlay::Start receiver = start_of(0);
+    const auto member_of = [](const overlay::Start& start) {
+        return crypto::Identity::from_seed(start.fresh_identity).member();
+    };
+    const auto agreed = crypto::BootKey::from_seed(sender.boot_key)
+                            .agree(crypto::BootKey::from_seed(receiver.boot_key).public_half());
+    return *ring().derive_pair(overlay_key().id, *agreed, {member_of(sender), sender.boot},
+                               {member_of(receiver), receiver.boot});
+}
+
+}  // namespace
+
 Speaker::Speaker(int number, const Endpoint& address, std::vector<std::string> seeds)
     : address_(address),
       overlay_(settings_of(number, address, std::move(seeds)), start_of(number),
                std::make_shared<overlay::RecordCache>()),
       member_(overlay_.node().membership().self()),
       boot_(start_of(number).boot),
-      key_(*ring().derive(overlay_key().id, member_, boot_)) {}
+      key_(key_to_first(number)) {}
 
 void Speaker::seal(MemberId receiver, Boot receiver_boot, ByteView sections, Bytes& out) {
     native::DatagramHeader header;
+    header.kind = native::DatagramKind::paired;
     header.key = overlay_key().id;
     header.sender = member_;
     header.boot = boot_;

@@ -32,7 +32,8 @@ public:
     [[nodiscard]] const crypto::SubKey& key() const { return key_; }
     [[nodiscard]] MemberId member() const { return member_; }
 
-    /// Appends one datagram for `receiver` to `out`. All with the same sections have one length.
+    /// Appends one datagram for `receiver`, which is member 0, to `out`. All with the same sections
+    /// have one length.
     void seal(MemberId receiver, Boot receiver_boot, ByteView sections, Bytes& out);
 
 private:

@@ -59,6 +59,7 @@ public:
         start.fresh_identity.fill(static_cast<std::uint8_t>(host));
         start.boot = Boot(++boots_);
         start.cookie_secret.fill(static_cast<std::uint8_t>(boots_));
+        start.boot_key.fill(static_cast<std::uint8_t>(boots_));
         start.seed = boots_;
         hosts_[host] = std::make_unique<Overlay>(std::move(settings), std::move(start),
                                                  std::make_shared<RecordCache>());

@@ -131,19 +131,16 @@ wire::MemberRecord Overlay::first_record(const Start& start) const {
     record.addresses = settings_.addresses;
     record.name = settings_.member_name;
     record.labels = settings_.labels;
-    if (start.boot_key) {
-        const auto key = crypto::BootKey::from_seed(*start.boot_key);
-        record.extensions = native::encode_boot_key(key.public_half());
-        if (!settings_.operators.empty())
-            native::append_operators_mark(record.extensions,
-                                          admission::mark_of_operators(settings_.operators));
-    }
+    record.extensions =
+        native::encode_boot_key(crypto::BootKey::from_seed(start.boot_key).public_half());
+    if (!settings_.operators.empty())
+        native::append_operators_mark(record.extensions,
+                                      admission::mark_of_operators(settings_.operators));
     if (settings_.common) {
         const auto mark = static_cast<std::uint32_t>(mix64(fnv1a(as_bytes(*settings_.common))));
         native::append_settings_mark(record.extensions, mark);
     }
-    // Their connections need the key of a pair.
-    if (settings_.has_feeds && start.boot_key) native::append_feeds(record.extensions);
+    if (settings_.has_feeds) native::append_feeds(record.extensions);
     return record;
 }
 

@@ -80,9 +80,8 @@ struct Start {
     std::array<std::uint8_t, 32> fresh_identity{};  ///< Used and stored if the image has none.
     Boot boot;                                      ///< 64 random bits.
     std::array<std::uint8_t, 32> cookie_secret{};   ///< Random.
-    /// Random: the private half of the boot key. Empty: we publish none, like old releases.
-    std::optional<std::array<std::uint8_t, 32>> boot_key;
-    std::uint64_t seed = 0;  ///< For all random choices of the protocol.
+    std::array<std::uint8_t, 32> boot_key{};        ///< Random: the private half of the boot key.
+    std::uint64_t seed = 0;                         ///< For all random choices of the protocol.
     /// Civil time of this start. It numbers our stream of events if the image is older: a disk that
     /// was restored from an old copy does not know the numbers of later lives.
     WallTime started{0};

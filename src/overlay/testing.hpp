@@ -25,6 +25,13 @@ inline crypto::OverlayKey key(std::uint8_t id) {
     return {KeyId(id), crypto::Secret<32>(secret)};
 }
 
+/// The private half of the boot key of a host on a Wire.
+inline std::array<std::uint8_t, 32> boot_seed(Boot boot) {
+    std::array<std::uint8_t, 32> seed{};
+    seed.fill(static_cast<std::uint8_t>(boot.value()));
+    return seed;
+}
+
 struct Datagram {
     Endpoint from;
     Endpoint to;
@@ -37,8 +44,6 @@ public:
     /// Of those that are added from now on.
     std::vector<std::string> subscriber_topics;
     std::vector<crypto::PublicKey> operators;
-    /// Without boot keys they are as members of the first release.
-    bool has_boot_keys = true;
     /// They write later: see Settings::is_written_later.
     bool is_written_later = false;
     /// The networks in which they announce an address.
@@ -71,7 +76,7 @@ public:
         start.fresh_identity.fill(static_cast<std::uint8_t>(host));
         start.boot = Boot(++boots_);
         start.cookie_secret.fill(static_cast<std::uint8_t>(boots_));
-        if (has_boot_keys) start.boot_key.emplace().fill(static_cast<std::uint8_t>(boots_));
+        start.boot_key = boot_seed(start.boot);
         start.seed = boots_;
         auto& slot = hosts_[host];
         slot = std::make_unique<Overlay>(std::move(settings), std::move(start),

@@ -162,8 +162,7 @@ void World::start(HostIndex index, Identity identity) {
     start.fresh_identity = random_bytes<32>(births_);
     start.boot = Boot(births_.next());
     start.cookie_secret = random_bytes<32>(births_);
-    const auto boot_key = random_bytes<32>(births_);
-    if (!config_.has_boot_key || config_.has_boot_key(index)) start.boot_key = boot_key;
+    start.boot_key = host.boot_key = random_bytes<32>(births_);
     start.seed = births_.next();
     start.started = wall(index);
 

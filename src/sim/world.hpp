@@ -53,10 +53,7 @@ struct WorldConfig {
     std::vector<crypto::PublicKey> operators;
     /// Changes the settings with which a host starts, such as its ticket.
     std::function<void(HostIndex host, overlay::Settings& settings)> adjust;
-    /// Which hosts announce a boot key; empty: all. Other hosts behave like members of the first
-    /// release.
-    std::function<bool(HostIndex host)> has_boot_key;
-    /// Which hosts get and serve feeds; empty: all. Other hosts behave like members of 0.6.0.
+    /// Which hosts get and serve feeds; empty: all.
     std::function<bool(HostIndex host)> has_feeds;
     /// Patterns of topics that every host sends to their subscribers only.
     std::vector<std::string> subscriber_topics;
@@ -265,6 +262,10 @@ public:
     }
     /// The identity of the host, or that of its last life; kNobody before its first.
     [[nodiscard]] MemberId member_of(HostIndex host) const { return hosts_[host].member; }
+    /// The key pair of the host's last start.
+    [[nodiscard]] crypto::BootKey boot_key_of(HostIndex host) const {
+        return crypto::BootKey::from_seed(hosts_[host].boot_key);
+    }
     /// The host with this identity; kNoHost if there is none.
     [[nodiscard]] HostIndex host_of(MemberId member) const;
     /// The incarnation at the start of the present life.
@@ -297,6 +298,7 @@ private:
         std::unique_ptr<WriteDriver> write_driver;
         std::optional<Disk::Image> copy;
         MemberId member;
+        std::array<std::uint8_t, 32> boot_key{};
         Incarnation born_as;
         Epoch epoch;
         Moment started{};

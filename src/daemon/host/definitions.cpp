@@ -17,7 +17,7 @@ namespace {
 
 const std::string kOverlaysBucket = "overlays";
 const std::string kKeysBucket = "overlay-keys";
-/// Apart from the definitions, because releases before 0.4.0 refuse unknown settings.
+/// A bucket apart from the definitions.
 const std::string kAdmissionBucket = "overlay-admission";
 
 const std::string kRetiredBucket = "overlay-retired";
@@ -213,7 +213,7 @@ overlay::Start start_of(storage::OverlayImage image, storage::StateImage state) 
     runtime::os_random(start.fresh_identity);
     start.boot = Boot(runtime::os_random_seed());
     runtime::os_random(start.cookie_secret);
-    runtime::os_random(start.boot_key.emplace());
+    runtime::os_random(start.boot_key);
     start.seed = runtime::os_random_seed();
     start.started = WallTime{runtime::wall_microseconds() / 1000};
     return start;

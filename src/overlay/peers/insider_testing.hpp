@@ -26,6 +26,13 @@ public:
         return {wire, record->member, record->boot, at};
     }
 
+    /// The same with the host's boot key, so that its data is sealed with the key of the pair.
+    static Insider with_boot_key(Wire& wire, int host, const Endpoint& at) {
+        Insider insider = as(wire, host, at);
+        insider.data_kind_ = wire::native::DatagramKind::paired;
+        return insider;
+    }
+
     /// One of the keys 1 to 4. The insider can open all of them.
     void seal_with(KeyId key) { key_ = key; }
     [[nodiscard]] const Endpoint& at() const { return at_; }
@@ -36,8 +43,7 @@ public:
         const auto [member, boot] = life_of(host);
         Bytes body = wire::native::encode_data_prefix(proof);
         body.insert(body.end(), sections.begin(), sections.end());
-        return wire_->inject(at_, address_of(host),
-                             seal(wire::native::DatagramKind::data, counter, member, boot, body));
+        return wire_->inject(at_, address_of(host), seal(data_kind_, counter, member, boot, body));
     }
 
     /// Sends a hello to `host` and returns the cookie of the challenge; nothing if no challenge
@@ -97,8 +103,14 @@ private:
             head[20 + index] = static_cast<std::uint8_t>(counter >> (56 - 8 * index));
         }
         Bytes datagram(head.begin(), head.end());
-        aead_.seal(*ring_.derive(key_, member_, boot_), counter,
-                   wire::native::associated_data(head, receiver, receiver_boot), body, datagram);
+        auto key = ring_.derive(key_, member_, boot_);
+        if (kind == wire::native::DatagramKind::paired) {
+            const auto theirs = crypto::BootKey::from_seed(boot_seed(receiver_boot)).public_half();
+            const auto agreed = crypto::BootKey::from_seed(boot_seed(boot_)).agree(theirs);
+            key = ring_.derive_pair(key_, *agreed, {member_, boot_}, {receiver, receiver_boot});
+        }
+        aead_.seal(*key, counter, wire::native::associated_data(head, receiver, receiver_boot),
+                   body, datagram);
         return datagram;
     }
 
@@ -107,6 +119,7 @@ private:
     Boot boot_;
     Endpoint at_;
     KeyId key_{1};
+    wire::native::DatagramKind data_kind_ = wire::native::DatagramKind::data;
     crypto::KeyRing ring_ = *crypto::KeyRing::make("web", {key(1), key(2), key(3), key(4)});
     crypto::Aead aead_;
 };

@@ -37,22 +37,19 @@ class PairKeys {
 public:
     static constexpr double kAgreementsPerSecond = 5000;
 
-    /// Without a seed we have no boot key, and no pair keys.
-    explicit PairKeys(const std::optional<std::array<std::uint8_t, 32>>& seed) {
-        if (seed) own_ = crypto::BootKey::from_seed(*seed);
-    }
+    explicit PairKeys(const std::array<std::uint8_t, 32>& seed)
+        : own_(crypto::BootKey::from_seed(seed)) {}
 
-    /// Ours; null if we have none.
-    [[nodiscard]] const crypto::BootKey* own() const { return own_ ? &*own_ : nullptr; }
+    [[nodiscard]] const crypto::BootKey& own() const { return own_; }
     [[nodiscard]] PairKey* find(MemberId member, Boot boot) {
         PairKey* pair = keys_.find(member);
         return pair == nullptr || pair->boot != boot ? nullptr : pair;
     }
-    /// Null if we have no boot key, if `theirs` is of small order, or above the rate limit. A key
+    /// Null if `theirs` is of small order, or above the rate limit. A key
     /// that was agreed on with another life of the member is displaced.
     PairKey* agree(Instant now, MemberId member, Boot boot, const crypto::BootKey::Public& theirs) {
-        if (!own_ || !agreements_.take(now)) return nullptr;
-        auto agreed = own_->agree(theirs);
+        if (!agreements_.take(now)) return nullptr;
+        auto agreed = own_.agree(theirs);
         return agreed ? &keys_.put(member, {boot, *agreed, {}, {}}) : nullptr;
     }
     /// Forgets the derived keys, because the ring has changed.
@@ -66,7 +63,7 @@ public:
     [[nodiscard]] std::size_t size() const { return keys_.size(); }
 
 private:
-    std::optional<crypto::BootKey> own_;
+    crypto::BootKey own_;
     TokenBucket agreements_{kAgreementsPerSecond, kAgreementsAtOnceMax};
     BoundedMap<std::unordered_map<MemberId, PairKey>, kPairKeysMax> keys_;
 };

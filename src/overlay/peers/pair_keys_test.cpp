@@ -19,9 +19,9 @@ TEST(PairKeys, two_members_agree_and_a_third_does_not) {
     PairKeys one(seed(1));
     PairKeys two(seed(2));
     PairKeys three(seed(3));
-    const auto* ours = one.agree(Instant{}, MemberId(2), Boot(2), two.own()->public_half());
-    const auto* theirs = two.agree(Instant{}, MemberId(1), Boot(1), one.own()->public_half());
-    const auto* others = three.agree(Instant{}, MemberId(1), Boot(1), one.own()->public_half());
+    const auto* ours = one.agree(Instant{}, MemberId(2), Boot(2), two.own().public_half());
+    const auto* theirs = two.agree(Instant{}, MemberId(1), Boot(1), one.own().public_half());
+    const auto* others = three.agree(Instant{}, MemberId(1), Boot(1), one.own().public_half());
     ASSERT_TRUE(ours && theirs && others);
     EXPECT_EQ(ours->agreed, theirs->agreed);
     EXPECT_NE(ours->agreed, others->agreed);
@@ -36,13 +36,6 @@ TEST(PairKeys, a_key_belongs_to_one_life_of_the_other) {
     ASSERT_TRUE(keys.agree(Instant{}, MemberId(2), Boot(6), other.public_half()));
     EXPECT_FALSE(keys.find(MemberId(2), Boot(5)));
     EXPECT_EQ(keys.size(), 1U);
-}
-
-TEST(PairKeys, without_a_boot_key_of_our_own_there_is_none) {
-    PairKeys keys(std::nullopt);
-    const auto other = crypto::BootKey::from_seed(seed(2));
-    EXPECT_EQ(keys.own(), nullptr);
-    EXPECT_FALSE(keys.agree(Instant{}, MemberId(2), Boot(5), other.public_half()));
 }
 
 TEST(PairKeys, one_moment_has_room_for_so_many_agreements_and_no_more) {

@@ -35,14 +35,14 @@ const wire::MemberRecord* Overlay::record_of_life(MemberId member, Boot boot) {
     return gates_.introduced(member, boot);
 }
 
-/// The key that we share with this life of a member. Null if one of us announces no boot key, if we
-/// hold no record of that life, if it is not admitted, or if too many keys were agreed on a moment
+/// The key that we share with this life of a member. Null if we hold no record of that life with a
+/// boot key, if it is not admitted, or if too many keys were agreed on a moment
 /// ago.
 PairKey* Overlay::pair_with(Instant now, MemberId member, Boot boot) {
     if (!ledger().lets_in(member)) return nullptr;
     if (PairKey* pair = pairs_.find(member, boot)) return pair;
     const wire::MemberRecord* const record = record_of_life(member, boot);
-    if (pairs_.own() == nullptr || record == nullptr) return nullptr;
+    if (record == nullptr) return nullptr;
     const auto theirs = native::boot_key_of(*record);
     PairKey* pair = theirs ? pairs_.agree(now, member, boot, *theirs) : nullptr;
     if (pair != nullptr) ++counters_.key_agreements;
@@ -97,8 +97,7 @@ bool Overlay::is_tagged(Instant now, ByteView datagram, const native::DatagramHe
 Overlay::Speaker Overlay::speaker_of(Instant now, ByteView datagram,
                                      const native::DatagramHeader& header, const Session* session) {
     if (header.kind == native::DatagramKind::paired) return Speaker::itself;
-    const protocol::Member* known = node_.membership().find(header.sender);
-    if (pairs_.own() == nullptr || known == nullptr || !native::boot_key_of(*known->record)) {
+    if (node_.membership().find(header.sender) == nullptr) {
         return ledger().is_enforced() && is_tagged(now, datagram, header) ? Speaker::itself
                                                                           : Speaker::unknown;
     }

@@ -72,21 +72,6 @@ TEST_F(Keyed, members_seal_for_each_other_alone) {
     }
 }
 
-TEST_F(Keyed, no_datagram_is_longer_than_without) {
-    Wire old;
-    old.has_boot_keys = false;
-    old.add(1, {});
-    old.add(2, {"10.0.0.1:9471"});
-    old.add(3, {"10.0.0.1:9471"});
-    old.run_for(3s);
-    const auto longest = [](const std::vector<Datagram>& datagrams) {
-        std::size_t size = 0;
-        for (const Datagram& datagram : datagrams) size = std::max(size, datagram.bytes.size());
-        return size;
-    };
-    EXPECT_EQ(longest(idle(wire_)), longest(idle(old)));
-}
-
 TEST_F(Keyed, who_holds_the_overlays_key_speaks_for_nobody_from_anywhere) {
     const auto before = delivered(1);
     for (const Endpoint& at : {address_of(2), kElsewhere}) {
@@ -184,31 +169,6 @@ TEST(Pairing, a_newcomer_that_speaks_to_many_at_once_is_believed_by_all) {
     EXPECT_EQ(sum(unpaired), unpaired_before);
 }
 
-TEST(Pairing, members_of_both_releases_are_in_one_overlay) {
-    Wire wire;
-    wire.has_boot_keys = false;
-    wire.add(1, {});
-    wire.add(2, {"10.0.0.1:9471"});
-    wire.has_boot_keys = true;
-    wire.add(3, {"10.0.0.1:9471"});
-    wire.add(4, {"10.0.0.2:9471"});
-    wire.run_for(3s);
-    for (int host = 1; host <= 4; ++host) {
-        EXPECT_EQ(Wire::alive(wire.at(host)), 4U) << host;
-        EXPECT_EQ(wire.at(host).counters().dropped_unpaired, 0U) << host;
-        // Old members pass the key on, with the signature intact.
-        const auto* member = wire.at(host).node().membership().find(record_of(wire, 4)->member);
-        EXPECT_TRUE(wire::native::boot_key_of(*member->record)) << host;
-    }
-    const auto is_new = [](const Endpoint& at) {
-        return at == address_of(3) || at == address_of(4);
-    };
-    for (const Datagram& datagram : idle(wire)) {
-        EXPECT_EQ(kind_of(datagram) == DatagramKind::paired,
-                  is_new(datagram.from) && is_new(datagram.to));
-    }
-}
-
 /// A challenge of `speaker` to a datagram of `asker` with this counter, as any insider can make it.
 Bytes forged_challenge(const wire::MemberRecord& speaker, const wire::MemberRecord& asker,
                        std::uint64_t counter) {
@@ -226,7 +186,6 @@ Bytes forged_challenge(const wire::MemberRecord& speaker, const wire::MemberReco
 
 TEST(Pairing, a_challenge_that_guesses_a_counter_leads_nobody_astray) {
     Wire wire;
-    wire.has_boot_keys = false;
     wire.add(1, {});
     wire.add(2, {"10.0.0.1:9471"});
     wire.run_for(3s);

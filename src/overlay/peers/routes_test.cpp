@@ -47,15 +47,12 @@ TEST(Routes, a_link_local_address_is_tried_on_our_links_up_to_the_limit) {
 }
 
 TEST(Routes, members_whose_last_address_works_survive_their_seed) {
-    for (const bool has_boot_keys : {true, false}) {
-        Wire wire;
-        wire.has_boot_keys = has_boot_keys;
-        wire.announced = {3, 2, 1, 0};
-        start(wire);
-        wire.remove(1);
-        wire.run_for(10s);
-        expect_never_suspected(wire, kHosts - 1);
-    }
+    Wire wire;
+    wire.announced = {3, 2, 1, 0};
+    start(wire);
+    wire.remove(1);
+    wire.run_for(10s);
+    expect_never_suspected(wire, kHosts - 1);
 }
 
 TEST(Routes, the_failure_of_one_network_of_two_is_no_suspicion) {

@@ -1,4 +1,4 @@
-// Holding the key of the overlay is not enough to impersonate a member.
+// Sessions recover from forged counters and addresses.
 
 #include "overlay/peers/sessions.hpp"
 
@@ -18,12 +18,10 @@ using testing::Wire;
 constexpr std::uint64_t kFarAhead = std::uint64_t{1} << 60U;
 const Endpoint kElsewhere = Endpoint::v4(192, 0, 2, 66, 4444);
 
-/// Members of the first release, which announce no boot keys: only their address distinguishes them
-/// from an insider.
+/// The insider has even the key of the pair, so that its datagrams reach the sessions.
 class Two : public ::testing::Test {
 protected:
     void SetUp() override {
-        wire_.has_boot_keys = false;
         wire_.add(1, {});
         wire_.add(2, {"10.0.0.1:9471"});
         wire_.run_for(3s);
@@ -46,19 +44,19 @@ protected:
 };
 
 TEST_F(Two, a_counter_from_elsewhere_makes_nobody_deaf) {
-    Insider::as(wire_, 2, kElsewhere).say(1, kFarAhead, {});
+    Insider::with_boot_key(wire_, 2, kElsewhere).say(1, kFarAhead, {});
     EXPECT_TRUE(is_heard(50ms));
     EXPECT_EQ(suspicions(), 0U);
 }
 
 TEST_F(Two, a_forged_counter_from_the_members_address_is_overcome_before_it_is_taken_for_dead) {
-    Insider::as(wire_, 2, address_of(2)).say(1, kFarAhead, {});
+    Insider::with_boot_key(wire_, 2, address_of(2)).say(1, kFarAhead, {});
     EXPECT_TRUE(is_heard(2s));
     EXPECT_EQ(wire_.at(1).node().membership().counters().deaths, 0U);
 }
 
 TEST_F(Two, a_member_is_found_again_after_another_has_proven_an_address_in_its_name) {
-    Insider insider = Insider::as(wire_, 2, kElsewhere);
+    Insider insider = Insider::with_boot_key(wire_, 2, kElsewhere);
     if (const auto proof = insider.shake_hands(1, kFarAhead)) {
         insider.say(1, kFarAhead, {}, proof);
     }
@@ -67,7 +65,7 @@ TEST_F(Two, a_member_is_found_again_after_another_has_proven_an_address_in_its_n
 }
 
 TEST_F(Two, a_member_is_written_to_at_home_again_after_another_has_proven_an_address_in_its_name) {
-    Insider insider = Insider::as(wire_, 2, kElsewhere);
+    Insider insider = Insider::with_boot_key(wire_, 2, kElsewhere);
     const auto proof = insider.shake_hands(1, 500);
     ASSERT_TRUE(proof);
     insider.say(1, 501, {}, proof);

@@ -5,8 +5,8 @@
 #include "crypto/aead.hpp"
 #include "crypto/identity.hpp"
 #include "overlay/limits.hpp"
+#include "overlay/peers/insider_testing.hpp"
 #include "overlay/peers/vote_cache.hpp"
-#include "overlay/testing.hpp"
 #include "wire/native/codec.hpp"
 #include "wire/native/header.hpp"
 
@@ -38,7 +38,6 @@ protected:
     void SetUp() override {
         wire_.add(1, {});
         for (int host = 2; host <= 5; ++host) {
-            wire_.has_boot_keys = host != 5;  // So that the tests can speak for it.
             wire_.add(host, {"10.0.0.1:9471"});
         }
         wire_.run_for(3s);
@@ -48,20 +47,8 @@ protected:
 
     /// Says it to `host` as host 5 would, sealed and numbered.
     void say(const wire::Packet& packet, int host = 1) {
-        const auto& liar = *wire_.at(5).node().membership().self_record();
-        const auto& listener = *wire_.at(host).node().membership().self_record();
-        const auto ring = crypto::KeyRing::make("web", {testing::key(1)}).value();
-        native::DatagramHeader header;
-        header.key = KeyId(1);
-        header.sender = liar.member;
-        header.boot = liar.boot;
-        header.counter = ++counter_;
-        const auto head = native::encode_header(header);
-        Bytes datagram(head.begin(), head.end());
-        aead_.seal(*ring.derive(KeyId(1), liar.member, liar.boot), header.counter,
-                   native::associated_data(head, listener.member, listener.boot),
-                   native::encode_body(std::nullopt, packet), datagram);
-        wire_.inject(address_of(5), address_of(host), datagram);
+        testing::Insider::with_boot_key(wire_, 5, address_of(5))
+            .say(host, ++counter_, native::encode(packet));
     }
 
     wire::Packet accuse(Status status, std::vector<wire::Vote> votes) {
@@ -88,7 +75,6 @@ protected:
     const Overlay::Counters& counters() { return wire_.at(1).counters(); }
 
     Wire wire_;
-    crypto::Aead aead_;
     std::uint64_t counter_ = 1'000'000;
 };
 

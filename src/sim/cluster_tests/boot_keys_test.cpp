@@ -1,4 +1,4 @@
-// Members with and without boot keys in one overlay, on a network that loses datagrams.
+// Members agree on the keys of their pairs, on a network that loses datagrams.
 
 #include <gtest/gtest.h>
 
@@ -19,10 +19,9 @@ std::uint64_t unpaired(const World& world) {
     return count;
 }
 
-TEST(BootKeys, members_of_both_releases_join_fail_and_return_together) {
+TEST(BootKeys, few_datagrams_lack_their_key_while_members_join_fail_and_return) {
     for_each_seed(3, [](std::uint64_t seed) {
         WorldConfig config = world_config(16, protocol::Profile::fast, seed);
-        config.has_boot_key = [](HostIndex host) { return host % 2 == 0; };
         config.network.loss = 0.05;
         World world(std::move(config));
         ASSERT_TRUE(start_and_converge(world, 1s, 20s)) << world.why_not_converged();

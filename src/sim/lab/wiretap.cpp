@@ -9,10 +9,6 @@
 
 namespace grapevine::sim::lab {
 
-void Wiretap::prepare(WorldConfig& config) {
-    config.has_boot_key = [](HostIndex) { return false; };
-}
-
 Wiretap::Wiretap(World& world, Film& film) : world_(&world), film_(&film), boots_(world.size()) {
     world.network().on_datagram(
         [this](HostIndex from, HostIndex to, ByteView datagram) { hear(from, to, datagram); });
@@ -27,6 +23,19 @@ void Wiretap::hear(HostIndex from, HostIndex to, ByteView datagram) {
     }
 }
 
+std::optional<crypto::SubKey> Wiretap::key_of(HostIndex from, HostIndex to,
+                                              const wire::native::DatagramHeader& header) {
+    const overlay::Settings& settings = world_->overlay(from).settings();
+    const crypto::KeyRing ring = overlay::make_ring(settings, settings.keys);
+    if (header.kind != wire::native::DatagramKind::paired)
+        return ring.derive(header.key, header.sender, header.boot);
+    const auto [agreed, is_new] = agreed_.try_emplace({header.boot, boots_[to]});
+    if (is_new)
+        agreed->second = *world_->boot_key_of(from).agree(world_->boot_key_of(to).public_half());
+    return ring.derive_pair(header.key, agreed->second, {header.sender, header.boot},
+                            {world_->member_of(to), boots_[to]});
+}
+
 /// Nothing for a datagram to an earlier life of the receiver, which cannot open it either.
 std::vector<Wiretap::Statement> Wiretap::read(HostIndex from, HostIndex to, ByteView datagram) {
     namespace native = wire::native;
@@ -36,9 +45,7 @@ std::vector<Wiretap::Statement> Wiretap::read(HostIndex from, HostIndex to, Byte
     if (header->kind == native::DatagramKind::hello) return {{"hello"}};
     if (header->kind == native::DatagramKind::challenge) return {{"challenge"}};
 
-    const overlay::Settings& settings = world_->overlay(from).settings();
-    const auto key = overlay::make_ring(settings, settings.keys)
-                         .derive(header->key, header->sender, header->boot);
+    const auto key = key_of(from, to, *header);
     const auto associated = native::associated_data(datagram, world_->member_of(to), boots_[to]);
     Bytes plain;
     if (!key ||

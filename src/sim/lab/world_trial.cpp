@@ -47,7 +47,6 @@ WorldConfig world_config_of(const Settings& settings) {
         config.network.delay_min = settings.duration("latency_ms");
         config.network.delay_mean = Duration::zero();
         config.seeds = 1;
-        Wiretap::prepare(config);
         return config;
     }
     config.network.delay_min = settings.duration("latency_ms") / 2;
