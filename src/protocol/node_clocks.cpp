@@ -1,6 +1,6 @@
 // Connects a node with the comparison of clocks. See map/clocks.hpp.
 //
-// Every release answers the question for a trace with its clock. So a member asks for the trace of
+// Every member answers the question for a trace with its clock. So a member asks for the trace of
 // an event of epoch 0, which no stream has, and puts its own clock in the place of the sequence.
 
 #include <algorithm>
@@ -97,7 +97,6 @@ bool Node::take_clocks(Instant now, const Gather::Gathered& gathered) {
 void Node::use_clocks(Instant now) {
     if (wall_zero_us_ == 0) return;
     state_.use_lead(moment(now), clocks_.lead_ms());
-    state_.set_time_disputed(clocks_.is_disputed());
     if (!state_.is_ahead()) return;
     // Until other members agree with our time, it may be our clock that is behind.
     if (clocks_.is_confirmed()) return state_.redate(moment(now));

@@ -45,7 +45,6 @@ void Node::close_connections(Instant now) {
 FeedChecks Node::feed_checks() {
     return {.can_serve =
                 [this](Instant now, MemberId member) {
-                    // Releases before 0.7.0 would log each connection as an unknown request.
                     return !has_left_ && is_peer(member) && feed_client_.can_ask(now, member) &&
                            wire::native::serves_feeds(*membership_.find(member)->record);
                 },

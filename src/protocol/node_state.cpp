@@ -17,7 +17,7 @@ static_assert(kStateCellBytesMax <= kAnswerBytesMax, "the largest cell is one an
 
 /// Nobody reads it, and every member gets it with each write.
 constexpr const char* kStateTopic = "s";
-/// The rate at which a member of a release up to 0.5.0 answers.
+/// The rate of answers over a thin line: about 0.6 Mbit/s.
 constexpr std::size_t kSlowestPartsPerSecond = 64;
 /// The fetches that run at once share the rate at which one member answers us. If they gave up
 /// before the largest ones can all arrive, their successors would never get a whole answer either.

@@ -339,7 +339,7 @@ struct EventFragment {
     bool is_traced = false;
     std::uint8_t hops = 0;  ///< From the publisher; at most 255.
     /// The event is at least this old; 0 says nothing. Only on channel 0. It travels in a section
-    /// of its own, which releases before 0.6.0 skip.
+    /// of its own.
     std::uint32_t age_ms = 0;
     friend bool operator==(const EventFragment&, const EventFragment&) = default;
 };

@@ -28,13 +28,13 @@ struct StateRaise {
     friend constexpr auto operator<=>(const StateRaise&, const StateRaise&) = default;
 };
 
-/// The birth of an empty map, and the one in every hello from 0.4.0 on.
+/// The birth of an empty map, and the one in every hello.
 inline constexpr Stamp kUnborn{std::numeric_limits<std::uint64_t>::max()};
 
 /// Up to when a member has removed tombstones, and since when it may have missed deletions.
 struct StateFloor {
     Stamp birth = kUnborn;  ///< Time of the first cell of the map.
-    /// When it last was equal to the map of another member. In a hello without a birth: the gap.
+    /// When it last was equal to the map of another member. In a hello: the gap.
     Stamp synced;
     std::vector<StateRaise> raises;  ///< Ascending, at most kFloorRaisesMax.
     friend bool operator==(const StateFloor&, const StateFloor&) = default;

@@ -44,7 +44,7 @@ bool Astrolabe::is_over(Instant now, std::size_t level, const ZoneRow& row) cons
 /// Issues our own row again. Its time grows even if the clock does not.
 void Astrolabe::issue(Instant now) {
     last_issue_ = std::max(last_issue_ + 1, clock(now));
-    // The two times always differ: `is_quiet_round` recognises earlier releases by equal ones.
+    // The two times always differ: 0.8.0 has no quiet round beside a row with equal ones.
     if (std::exchange(is_changed_, false)) last_change_ = last_issue_++;
     rounds_until_refresh_ = config_.refresh_rounds;
     ZoneRow row{own_name(depth()), {last_issue_, last_change_}, attributes_, 1, {self_}};
@@ -297,11 +297,7 @@ bool Astrolabe::is_quiet_round() const {
     constexpr std::size_t kRowsPerRound = 12;
     const auto quiet =
         std::min<std::uint64_t>(row_count() / kRowsPerRound, config_.quiet_rounds_max);
-    // A host of an earlier release removes its siblings unless it learns their times soon.
-    const auto is_earlier = [](const auto& entry) {
-        return entry.second->issue.newest == entry.second->issue.sum;
-    };
-    return rounds_ % (quiet + 1) != 0 && std::ranges::none_of(at(depth()), is_earlier);
+    return rounds_ % (quiet + 1) != 0;
 }
 
 void Astrolabe::meet(std::size_t level, MemberId member) {

@@ -296,7 +296,6 @@ TEST(Astrolabe, a_member_of_another_region_gets_no_rows_of_ours) {
     EXPECT_EQ(next<Astrolabe::Rows>(host).value().rows.size(), 2U);
 }
 
-// Members of an earlier release pass on such rows.
 TEST(Astrolabe, rows_of_merged_regions_are_not_taken) {
     Astrolabe host(MemberId(1), config_of({"eu", "dc1", "me"}), largest, 1);
     host.set_census(Instant{}, census_with(ids({3, 4})));
@@ -363,23 +362,18 @@ TEST(Astrolabe, another_result_from_the_same_rows_counts_as_a_change) {
     EXPECT_NE(sum_later(), sum);
 }
 
-TEST(Astrolabe, times_are_compared_in_each_round_beside_a_host_of_an_earlier_release) {
-    const auto timed_offers = [](std::uint64_t sum) {
-        Astrolabe::Config config = config_of({"me"});
-        config.quiet_rounds_max = 1;
-        Astrolabe host(MemberId(1), std::move(config), largest, 1);
-        for (std::uint64_t id = 2; id < 40; ++id) {
-            host.learn(Instant{}, 1, zone_of(fmt::format("h{}", id), 2, sum, ids({id})));
-        }
-        int count = 0;
-        for (int round = 0; round < 10; ++round) {
-            host.advance(host.deadline());
-            if (next<Astrolabe::Offer>(host).value().fingerprint == host.fingerprint(1)) ++count;
-        }
-        return count;
-    };
-    EXPECT_EQ(timed_offers(1), 5);
-    EXPECT_EQ(timed_offers(2), 10) << "both times of their rows are equal";
+TEST(Astrolabe, the_times_of_many_hosts_are_not_compared_in_each_round) {
+    Astrolabe::Config config = config_of({"me"});
+    config.quiet_rounds_max = 1;
+    Astrolabe host(MemberId(1), std::move(config), largest, 1);
+    for (std::uint64_t id = 2; id < 40; ++id)
+        host.learn(Instant{}, 1, zone_of(fmt::format("h{}", id), 2, 1, ids({id})));
+    int timed_offers = 0;
+    for (int round = 0; round < 10; ++round) {
+        host.advance(host.deadline());
+        if (next<Astrolabe::Offer>(host).value().fingerprint == host.fingerprint(1)) ++timed_offers;
+    }
+    EXPECT_EQ(timed_offers, 5);
 }
 
 TEST(Astrolabe, issues_climb_even_if_the_clock_does_not) {

@@ -67,7 +67,7 @@ void Tree::warn_neighbours(Instant now, const Arrival& repair) {
     if (!has_calm_times(stream) || now < warned_until_) return;
     warned_until_ = now + kLossIntervals * config_.frontier_interval / 2;
     for (const MemberId member : neighbours_) {
-        // A PRUNE changes nothing on a lazy link, also for older releases.
+        // A PRUNE changes nothing on a lazy link.
         if (member != stream.publisher && member != repair.from && member != upstream(stream))
             outbox_.push(Tell{member, wire::EventLink{stream, false}});
     }

@@ -52,7 +52,7 @@ void Events::ask_receivers(Instant now) {
 }
 
 void Events::ask_for_frontier(MemberId member) {
-    // Every release answers a request for an event that it lacks with its frontier.
+    // A member answers a request for an event that it lacks with its frontier.
     const EventSequence unpublished{kFirstSequenceMax};
     outbox_.push(Send{member, wire::EventRequest{own_, {{unpublished, unpublished, 0, 1}}}});
 }

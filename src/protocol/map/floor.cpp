@@ -23,10 +23,6 @@ Stamp parted_at(const FloorView& own, const FloorView& other) {
     return std::min(common, own.synced);
 }
 
-Stamp newest_of(const FloorView& view) {
-    return view.raises.empty() ? Stamp{} : view.raises.back().at;
-}
-
 }  // namespace
 
 Floor::Floor(Duration grace)
@@ -44,15 +40,8 @@ void Floor::restore(FloorView view, const std::optional<Horizon>& horizon) {
     seen_at_ = Stamp{};
 }
 
-bool Floor::would_reset(const FloorView& own, const FloorView& other) const {
-    return before(newest_of(other), grace_ms_ / 2) > std::max(parted_at(own, other), own.birth);
-}
-
-FloorView Floor::shown(const FloorView* asker) const {
-    // Those releases never refuse a map without a birth, and ignore its `synced`.
-    FloorView view{.birth = wire::kUnborn, .synced = horizon_.gap, .raises = {}};
-    if (asker != nullptr && !would_reset(*asker, view_)) view.raises = view_.raises;
-    return view;
+FloorView Floor::shown() const {
+    return {.birth = wire::kUnborn, .synced = horizon_.gap, .raises = view_.raises};
 }
 
 void Floor::follow(Stamp now, const FloorView& theirs) {
@@ -62,7 +51,7 @@ void Floor::follow(Stamp now, const FloorView& theirs) {
     std::erase_if(raises, [&](const Raise& one) { return before(one.at, grace_ms_ / 2) > now; });
     take_raises(raises);
     if (!raises.empty() && before(newest(), grace_ms_ / 2) > parted) note_gap(late());
-    if (theirs.birth == wire::kUnborn) note_gap(std::min(theirs.synced, late()));
+    note_gap(std::min(theirs.synced, late()));
 }
 
 void Floor::note_gap(Stamp gap) {
@@ -129,7 +118,7 @@ void Floor::raise(Stamp now, MemberId by, std::uint32_t members) {
 }
 
 Stamp Floor::newest() const {
-    return newest_of(view_);
+    return view_.raises.empty() ? Stamp{} : view_.raises.back().at;
 }
 
 }  // namespace grapevine::protocol

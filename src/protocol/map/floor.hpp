@@ -38,14 +38,11 @@ using Horizon = wire::StateHorizon;
 class Floor {
 public:
     explicit Floor(Duration grace);
-    /// Without a `horizon` the map was stored by a release that kept no dormant tombstones.
+    /// A map that is stored without a `horizon` has no dormant tombstones either.
     void restore(FloorView view, const std::optional<Horizon>& horizon);
 
-    /// What our hello says. `asker`: what the hello said that we answer, if any. Releases up to
-    /// 0.3.0 drop or refuse a whole map by these dates, and get none that makes them do so.
-    [[nodiscard]] FloorView shown(const FloorView* asker) const;
-    /// Whether a release up to 0.3.0 with the floor `own` drops its map if it is shown `other`.
-    [[nodiscard]] bool would_reset(const FloorView& own, const FloorView& other) const;
+    /// What our reply to a hello says: the raises, and the gap in the place of `synced`.
+    [[nodiscard]] FloorView shown() const;
     /// Adopts the raises and the gap of a hello.
     void follow(Stamp now, const FloorView& theirs);
 

@@ -30,34 +30,19 @@ TEST(Floor, lets_go_of_what_is_dead_for_longer_than_the_grace) {
     EXPECT_EQ(Floor(kDay).collected(), Stamp{});
 }
 
-TEST(Floor, no_hello_makes_an_earlier_release_drop_or_refuse_a_map) {
-    const Floor ours = raised(72);
-    for (int last = 0; last <= 120; last += 3) {
-        for (const int synced : {0, last / 2, last}) {
-            FloorView theirs = raised(last).view();
-            theirs.synced = hour(synced);
-            for (const FloorView& shown : {ours.shown(nullptr), ours.shown(&theirs)}) {
-                EXPECT_FALSE(ours.would_reset(theirs, shown)) << last;
-                EXPECT_FALSE(ours.would_reset(shown, theirs)) << last;
-            }
-            EXPECT_EQ(ours.shown(&theirs).raises.empty(), synced < 60 || last > 105) << last;
-        }
-    }
-}
-
 TEST(Floor, an_absence_of_more_than_half_the_grace_is_a_gap) {
     Floor shortly = raised(60);
     Floor longer = raised(57);
-    for (Floor* floor : {&shortly, &longer}) floor->follow(hour(72), raised(72).view());
+    for (Floor* floor : {&shortly, &longer}) floor->follow(hour(72), raised(72).shown());
     EXPECT_EQ(shortly.horizon().gap, Stamp{});
     EXPECT_EQ(longer.horizon().gap, hour(66));
-    shortly.follow(hour(72), longer.shown(nullptr));
+    shortly.follow(hour(72), longer.shown());
     EXPECT_EQ(shortly.horizon().gap, hour(66)) << "a gap spreads";
 }
 
 TEST(Floor, a_gap_becomes_the_horizon_when_no_more_old_cells_arrive) {
     Floor fresh(kDay);
-    fresh.follow(hour(72), raised(72).view());
+    fresh.follow(hour(72), raised(72).shown());
     fresh.note_synced(hour(72));
     fresh.note_taken(hour(1));
     fresh.note_synced(hour(72.1));
@@ -68,7 +53,7 @@ TEST(Floor, a_gap_becomes_the_horizon_when_no_more_old_cells_arrive) {
 
 TEST(Floor, a_newcomer_in_sync_has_its_horizon_at_once_after_a_departure_or_a_restart) {
     Floor fresh(kDay);
-    fresh.follow(hour(72), raised(72).view());
+    fresh.follow(hour(72), raised(72).shown());
     fresh.note_birth(hour(72));
     fresh.note_departure();
     fresh.note_synced(hour(72));
@@ -88,7 +73,7 @@ TEST(Floor, what_an_earlier_release_has_collected_is_behind_the_horizon) {
 
 TEST(Floor, raises_of_a_clock_that_is_far_ahead_are_ignored) {
     Floor floor = raised(48);
-    floor.follow(hour(48), raised(500).view());
+    floor.follow(hour(48), raised(500).shown());
     EXPECT_EQ(floor.collected(), hour(24));
 }
 
@@ -97,7 +82,7 @@ TEST(Floor, two_that_raise_at_once_in_one_group_agree) {
     Floor other = raised(24);
     one.raise(hour(27), MemberId(1), 5);
     other.raise(hour(27.001), MemberId(2), 5);
-    one.follow(hour(27.001), other.view());
+    one.follow(hour(27.001), other.shown());
     EXPECT_EQ(one.collected(), other.collected());
 }
 

@@ -173,7 +173,7 @@ void SharedMap::take(Cell cell, Source source) {
     if (!clock_.observe(dating_ms(), cell.stamp)) return refuse_date(cell);
     std::erase_if(refused_, [&](const auto& refused) { return refused.second.id == cell.id; });
     if (is_wiped(cell)) return drop_input(counters_.dropped_wiped);
-    strip_arrived(cell);
+    strip_expired(cell, moment_.unix_ms);
     auto held = cells_.find(cell.id);
     if (held && sweep_at_ && is_wiped(*held)) held.reset();
     if (!held) held = dormant_for(cell);

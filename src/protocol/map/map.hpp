@@ -297,8 +297,6 @@ public:
 
     /// From now on, writes are dated and accepted as if our clock were this much later.
     void use_lead(Moment moment, std::uint64_t lead_ms);
-    /// See Clocks::is_disputed.
-    void set_time_disputed(bool is_disputed) { is_time_disputed_ = is_disputed; }
     /// Whether we hold or make stamps that a member with our clock would refuse.
     [[nodiscard]] bool is_ahead() const { return !is_near(clock_.last()); }
     /// Gives those cells the present date, in their order, and sends them. Only the date by which
@@ -422,7 +420,8 @@ private:
     void step();
     void finish_exchange(bool is_complete);
     /// The reply to `asker`, or a request if that is null.
-    wire::StateHello hello(const FloorView* asker) const;
+    wire::StateHello opening_hello() const;
+    wire::StateHello reply_hello() const;
     /// Takes over the other's salt and floor if needed. True if its cells may be compared to ours.
     bool agree(MemberId from, const wire::StateHello& theirs);
     /// True if the exchange has brought all that we can get from its peer.
@@ -451,7 +450,6 @@ private:
     void make_dormant(const Cell& tombstone);
     bool forget_one();
     void report_if_returned(const Cell& cell);
-    void strip_arrived(Cell& cell) const;
     void collect();
     void expire();
     [[nodiscard]] Instant expiry_deadline() const;
@@ -477,7 +475,6 @@ private:
 
     Moment moment_;  ///< Of the last input.
     std::uint64_t lead_ms_ = 0;
-    bool is_time_disputed_ = false;
     MemberId sender_ = kNobody;  ///< Of the cells that are being taken, if it is known.
     std::map<MemberId, Refused> refused_;
     std::optional<wire::StatePosition> redate_from_;  ///< While cells are dated again.
@@ -504,7 +501,6 @@ private:
     Stamp life_began_{};          ///< Counters that we began up to then are of an earlier start.
     Stamp stored_synced_{};
     std::optional<Horizon> stored_horizon_;
-    Instant mixed_until_{};  ///< A release up to 0.3.0 has said hello shortly before this.
     bool has_synced_ = false;
     bool has_caught_up_ = false;
     /// Of a newcomer, while that member answers. Any other may be new too, and lack the same cells.

@@ -61,18 +61,6 @@ void SharedMap::report_if_returned(const Cell& cell) {
 
 // -- Expiry --
 
-void SharedMap::strip_arrived(Cell& cell) const {
-    const auto end = expiry_of(cell);
-    if (!strip_expired(cell, moment_.unix_ms) || moment_.now >= mixed_until_) return;
-    // Releases up to 0.3.0 would keep the bytes, and send them in each comparison for a day. They
-    // only give way to a deletion, which is final, so our time must be right.
-    if (is_time_disputed_) return;
-    auto& value = std::get<ValueContent>(cell.content);
-    value.is_deleted = true;
-    value.expires_ms = 0;
-    cell.stamp = std::max(cell.stamp, *end);
-}
-
 /// Reports expired entries as changed, and later drops their bytes.
 void SharedMap::expire() {
     constexpr std::size_t kAtOnce = 4 * kStepCells;  // They are only read.

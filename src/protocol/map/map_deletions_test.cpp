@@ -169,21 +169,6 @@ TEST(MapExpiry, a_clock_that_is_ahead_ends_no_value_for_good) {
     EXPECT_EQ(net.value(1, "key"), "x");
 }
 
-TEST(MapExpiry, beside_an_earlier_release_it_becomes_a_deletion_unless_our_time_is_disputed) {
-    for (const bool is_disputed : {false, true}) {
-        MapNetwork net(1, 9);
-        net.put(0, "key", "x", {1000, std::nullopt});
-        const Bytes value = net.at(0).disk.begin()->second;
-        net.run(seconds(20));
-        SharedMap& map = net.map(0);
-        map.set_time_disputed(is_disputed);
-        map.handle(net.moment(0), MemberId(2), wire::StateHello{false, 1, {}, {Stamp(1), {}, {}}});
-        map.handle(net.moment(0), MemberId(2), wire::StateCells{{value}, {}});
-        const Cell held = map.cells().find({"key", CellKind::value, {}}).value();
-        EXPECT_NE(std::get<ValueContent>(held.content).is_deleted, is_disputed);
-    }
-}
-
 TEST(MapExpiry, a_value_that_was_dated_ahead_keeps_its_lifetime_and_not_its_end) {
     MapNetwork net(1, 10);
     net.at(0).skew_ms = kTestDayMs;

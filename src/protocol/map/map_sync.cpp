@@ -48,8 +48,6 @@ constexpr Duration kStepPause = std::chrono::microseconds(250);
 /// `synced` changes with every ping. To spare the disk it is written at this interval, and when it
 /// passes the newest raise: only an earlier value makes an absence seem longer.
 constexpr std::uint64_t kStoreSyncedMs = 3'600'000;
-/// After a hello of an earlier release, cells may come from it for this long: the time of a copy.
-constexpr Duration kMixedLife = std::chrono::minutes(1);
 /// So many comparisons bring all that a newcomer can get.
 constexpr std::uint64_t kCatchUpExchanges = 20;
 
@@ -72,8 +70,15 @@ std::uint64_t SharedMap::summary() const {
     return sum == 0 ? 1 : sum;
 }
 
-wire::StateHello SharedMap::hello(const FloorView* asker) const {
-    return {asker == nullptr, cells_.count(), salt_, floor_.shown(asker)};
+wire::StateHello SharedMap::reply_hello() const {
+    return {false, cells_.count(), salt_, floor_.shown()};
+}
+
+wire::StateHello SharedMap::opening_hello() const {
+    wire::StateHello hello = reply_hello();
+    hello.wants_reply = true;
+    hello.floor.raises.clear();  // The asker follows the floor of the other.
+    return hello;
 }
 
 // -- The asker --
@@ -134,7 +139,7 @@ void SharedMap::begin(MemberId peer) {
         moment_.now < compare_all_until_ ? RangeExchange::Scope::all : RangeExchange::Scope::needs;
     exchange_.emplace(
         Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper, scope)});
-    outbox_.push(Send{peer, hello(nullptr)});
+    outbox_.push(Send{peer, opening_hello()});
     step();
 }
 
@@ -214,13 +219,13 @@ void SharedMap::note_left_out(std::uint64_t count) {
 // -- Both sides --
 
 bool SharedMap::agree(MemberId from, const wire::StateHello& theirs) {
-    if (GV_MUTANT(reset_after_absence) && floor_.would_reset(floor_.view(), theirs.floor)) {
+    const Stamp gap = floor_.horizon().gap;
+    const FloorView floor = floor_.view();
+    floor_.follow(stamp_at(dating_ms()), theirs.floor);
+    if (GV_MUTANT(reset_after_absence) && floor_.horizon().gap > gap) {
         while (const auto item = cells_.tree().from(wire::kStateBegin).next())
             remove(cells_.at(item->handle).id);
     }
-    if (theirs.floor.birth != wire::kUnborn) mixed_until_ = moment_.now + kMixedLife;
-    const FloorView floor = floor_.view();
-    floor_.follow(stamp_at(dating_ms()), theirs.floor);
     is_meta_changed_ = is_meta_changed_ || floor_.view() != floor;
     collect();
     const bool is_theirs_set = theirs.salt != wire::StateSalt{};
@@ -243,7 +248,7 @@ void SharedMap::handle(Moment moment, MemberId from, const wire::StateHello& the
     const bool is_agreed = agree(from, theirs);
     note_agreed(from, is_agreed);
     if (theirs.wants_reply) {
-        outbox_.push(Send{from, hello(&theirs.floor)});
+        outbox_.push(Send{from, reply_hello()});
         return settle();
     }
     if (!exchange_ || exchange_->peer != from) return settle();
@@ -487,7 +492,7 @@ void SharedMap::advance(Moment moment) {
         if (++exchange_->attempts > kAttempts) {
             finish_exchange(false);
         } else {
-            if (!exchange_->is_heard) outbox_.push(Send{exchange_->peer, hello(nullptr)});
+            if (!exchange_->is_heard) outbox_.push(Send{exchange_->peer, opening_hello()});
             exchange_->ranges.ask_again();
             step();
         }

@@ -38,7 +38,7 @@ void append_feeds(Bytes& extensions);
 bool serves_feeds(const MemberRecord& record);
 
 void append_absence(Bytes& extensions, Absence absence);
-/// For a record with `leaving`. Releases up to 0.6.0 announce no long absence.
+/// For a record with `leaving`.
 Absence absence_of(const MemberRecord& record);
 
 }  // namespace grapevine::wire::native
