@@ -64,13 +64,11 @@ groups:
           group by (overlay, incident, alert, subject) (
             grapevine_alert and on (instance, overlay) instance_overlay:grapevine_members_reached:best
             or grapevine_alert{testimony="true"} and on (instance, overlay) instance_overlay:grapevine_members_reached:sum)
-      # A daemon of 0.4.0 gives the alert of a service the id of its incident, so the id is made here.
       - record: overlay_id:grapevine_alert:reported
         expr: |
           group by (overlay, id, alert, service, critical) (
             label_replace(label_replace(
-              label_join(overlay_incident:grapevine_alert:heard{alert=~"service_.*"}, "id", ":", "alert", "subject")
-              or label_replace(overlay_incident:grapevine_alert:heard{alert!~"service_.*"}, "id", "$1", "incident", "(.*)"),
+              label_replace(overlay_incident:grapevine_alert:heard, "id", "$1", "incident", "(.*)"),
               "service", "$1", "subject", "(.*)"),
               "critical", "yes", "alert", "service_down|service_short|partition"))
       # This rule reads its own last result. An alert stays, with its labels, while

@@ -3,15 +3,15 @@
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: each service is an alert that ends by itself, also from daemons of 0.4.0
+  - name: each service is an alert that ends by itself
     interval: 1m
     input_series:
       - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
       - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
       - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 3x20}
       - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 3x20}
-      - {series: 'grapevine_alert{instance="a", overlay="o", incident="member:c", alert="service_down", subject="db"}', values: 1x4 stale}
-      - {series: 'grapevine_alert{instance="b", overlay="o", incident="member:c", alert="service_short", subject="web"}', values: _ 1x8 stale}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="service_down:db", alert="service_down", subject="db"}', values: 1x4 stale}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="service_short:web", alert="service_short", subject="web"}', values: _ 1x8 stale}
       - {series: 'grapevine_alert{instance="b", overlay="o", incident="service_down:db", alert="service_down", subject="db"}', values: 1x5 stale}
       - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="member:c", kind="member_dead"}', values: 1x20}
     promql_expr_test:

@@ -166,7 +166,7 @@ private:
         const std::string done = done_anywhere();
         if (done.empty() || done == adopted_) return false;
         json::value lists = json_or_null(lists_anywhere());
-        // The two keys arrive one after the other, and older renderers write only one.
+        // The two keys arrive one after the other.
         if (!has_lists_of(spec_.reads, lists) || fingerprint_of(spec_.reads, lists) != done)
             return false;
         adopted_ = done;

@@ -111,7 +111,6 @@ private:
     }
 
     /// Each host writes a key of its own, so that a late write cannot undo that of another host.
-    /// Releases before 0.6.0 know only the common key, whose name begins in the same way.
     void drop_what_is_done() {
         const auto drop = [this](const EventProgress& done) {
             for (Waiting& each : waiting_) {
@@ -126,11 +125,8 @@ private:
     }
 
     void share_progress() {
-        EventProgress merged(json_or_null(done_anywhere()));
-        merged.merge(progress_);
         context_.reports.put(key("done/") + context_.view.self_id(), to_json(progress_.table()),
                              kProgressLifetime);
-        announce_done(to_json(merged.table()));
     }
 
     void look() override {

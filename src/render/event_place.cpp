@@ -5,6 +5,7 @@ namespace grapevine::render {
 EventPlace::EventPlace(const json::value& saved)
     : first_start_ms_(number_at(saved, "first_start_ms")),
       names_all_streams_(truth_at(saved, "names_all_streams")) {
+    // The oldest files have only `cursor`.
     const std::string whole = string_at(saved, "session_cursor");
     cursor_.replace(whole.empty() ? string_at(saved, "cursor") : whole);
     if (const bool* const had_all = value_at(saved, "resumed_with_all_streams").if_bool())
@@ -12,9 +13,7 @@ EventPlace::EventPlace(const json::value& saved)
 }
 
 json::object EventPlace::save() const {
-    // Earlier releases read `cursor` and put it into a URL, so it has only the position.
-    json::object saved{{"cursor", cursor_.text(0)},
-                       {"session_cursor", cursor_.text()},
+    json::object saved{{"session_cursor", cursor_.text()},
                        {"first_start_ms", first_start_ms_},
                        {"names_all_streams", names_all_streams_}};
     if (resumed_ != Resumed::never)
@@ -38,11 +37,9 @@ Loss EventPlace::pass(const Item& item, WallTime wall) {
         return truth_at(item.data, "is_by_restart") ? Loss::doubt : Loss::likely;
     if (item.kind != "missed") return Loss::none;
     const json::value& cause = value_at(item.data, "cause");
-    const bool is_old_daemon =
-        cause.is_null() && value_at(item.data, "reason") == "unknown_position";
-    if (is_old_daemon || cause == "daemon_restart") {
+    if (cause == "daemon_restart") {
         resumed_ = names_all_streams_ ? Resumed::with_all_streams : Resumed::with_some_streams;
-        names_all_streams_ = !is_old_daemon;
+        names_all_streams_ = true;
     }
     return cause == "publisher_restart" || truth_at(item.data, "is_covered") ? Loss::doubt
                                                                              : Loss::likely;

@@ -20,7 +20,7 @@ enum class Loss : std::uint8_t {
 /// How far a handler has come in its subscription, and what its cursor can prove after a restart.
 class EventPlace {
 public:
-    /// Takes the result of `save`, also that of an earlier release, or null.
+    /// Takes the result of `save`, or null.
     explicit EventPlace(const json::value& saved);
     [[nodiscard]] json::object save() const;
 
@@ -28,8 +28,8 @@ public:
     Loss pass(const Item& item, WallTime wall);
     /// Empty before the first item.
     [[nodiscard]] std::string cursor() const { return cursor_.text(); }
-    /// A cursor from a daemon before 0.6.0 does not name all events that are older than the
-    /// handler, so a restarted daemon delivers some. Only their dates show that.
+    /// A cursor that was saved without `names_all_streams` does not name all events that are older
+    /// than the handler, so a restarted daemon delivers some. Only their dates show that.
     [[nodiscard]] bool is_before_start(const Item& event) const;
 
 private:

@@ -31,11 +31,6 @@ bool EventProgress::has(const Item& item) const {
     return sequence_of(item) > 0 && sequence_of(item) <= number_at(table_, stream_of(item));
 }
 
-void EventProgress::merge(const EventProgress& other) {
-    for (const auto& entry : other.table_.get_object())
-        raise(entry.key(), integer_of(entry.value()));
-}
-
 void EventProgress::raise(const std::string& stream, std::int64_t sequence) {
     if (sequence <= number_at(table_, stream)) return;
     json::object& table = table_.get_object();

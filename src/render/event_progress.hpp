@@ -18,7 +18,6 @@ public:
     /// Both ignore items that are neither an event nor a gap.
     void add(const Item& item);
     [[nodiscard]] bool has(const Item& item) const;
-    void merge(const EventProgress& other);
 
 private:
     void raise(const std::string& stream, std::int64_t sequence);

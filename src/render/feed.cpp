@@ -117,8 +117,7 @@ Outcome<void> Feed::take(const Request& request, const json::value& answer) {
         for (const json::value& service : items_at(answer, "services")) {
             const std::string name = string_at(service, "name");
             if (!services_.contains(name) && !services_.contains("*")) continue;
-            // With `want` the daemon does not choose, and so pings nobody. Older daemons would
-            // refuse `policy=none`.
+            // With `want` the daemon does not choose, and so pings nobody.
             unread_.push_back({"GET", "/services", name, {{"want", "1"}, {"wait_ms", "0"}}});
         }
     } else if (request.path == "/services") {

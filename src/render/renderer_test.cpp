@@ -511,7 +511,7 @@ TEST(Missed, the_key_decides_for_which_notices_a_handler_runs) {
               Row{"gap", R"({"last":1,"is_by_restart":true})", false},
               Row{"gap", R"({"last":1,"channel":7})", false}, Row{"gap", R"({"last":2})", true},
               Row{"position", R"({"is_doubtful":true})", true},
-              Row{"missed", R"({"reason":"unknown_position"})", true}}) {
+              Row{"missed", R"({"cause":"daemon_restart"})", true}}) {
             world.tell({row.kind, "at:0", json_or_null(row.data)}, "topic");
             world.run(1min);
             const bool runs =
@@ -531,13 +531,10 @@ TEST_F(Handling, a_late_write_of_older_progress_repeats_no_job) {
     publish();
     run(1min);
     ASSERT_FALSE(host.runs.empty());
-    put("render/handlers/h/done", R"({"p-0-0":1,"q-0-0":9})");
+    put("render/handlers/h/done/c", R"({"p-0-0":1,"q-0-0":9})");
     other.start_renderer();
     run(1min);
     EXPECT_TRUE(other.runs.empty());
-    publish();
-    run(1min);
-    EXPECT_EQ(string_at(keys.at("render/handlers/h/done"), "value"), R"({"q-0-0":9,"p-0-0":3})");
 }
 
 TEST_F(Handling, a_run_that_was_not_reported_is_reported_after_the_restart) {
@@ -547,12 +544,12 @@ TEST_F(Handling, a_run_that_was_not_reported_is_reported_after_the_restart) {
     host.failing_path = "/state";
     publish();
     run(1s);
-    ASSERT_FALSE(keys.contains("render/handlers/h/done"));
+    ASSERT_FALSE(keys.contains("render/handlers/h/done/a"));
     host.start_daemon();
     host.start_renderer();
     run(1min);
     EXPECT_EQ(host.runs.size(), 1U);
-    EXPECT_EQ(string_at(keys.at("render/handlers/h/done"), "value"), R"({"p-0-0":1})");
+    EXPECT_EQ(string_at(keys.at("render/handlers/h/done/a"), "value"), R"({"p-0-0":1})");
 }
 
 TEST_F(Handling, queries_wait_within_a_limit) {

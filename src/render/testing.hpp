@@ -28,7 +28,7 @@ struct Overlay {
     std::int64_t index = 1;  ///< Of the instances.
     std::map<std::string, json::value> keys;
     json::object problems;
-    std::optional<json::array> alerts;  ///< Nothing: the daemons are those of 0.4.0.
+    json::array alerts;
     json::array evicted;
     std::vector<Item> events;
     std::size_t events_dropped = 0;
@@ -206,10 +206,8 @@ struct Host : System {
                 list.emplace_back(problem.value()).as_object()["reason"] =
                     fmt::format("{} {}", name, overlay.now.time_since_epoch().count());
             }
-            if (own_alerts) return {{"index", 1}, {"problems", list}, {"alerts", *own_alerts}};
-            if (overlay.alerts)
-                return {{"index", 1}, {"problems", list}, {"alerts", *overlay.alerts}};
-            return {{"index", 1}, {"problems", list}};
+            return {
+                {"index", 1}, {"problems", list}, {"alerts", own_alerts.value_or(overlay.alerts)}};
         }
         if (request.path == "/admission") return {{"hosts", overlay.evicted}};
         if (request.path == "/applied") confirmed.push_back(request.body);

@@ -68,7 +68,7 @@ json::value compared_part(Kind kind, const json::value& row) {
         rest.stable_erase("is_external");
         return rest;
     }
-    // Handlers have stored rows of releases without roles.
+    // Saved rows can lack this field.
     if (kind == Kind::members && row.is_object() && value_at(row, "admitted_as").is_null()) {
         json::object rest = row.get_object();
         rest.stable_erase("admitted_as");

@@ -109,7 +109,7 @@ std::string id_of(Kind kind, const json::value& row);
 
 /// What decides whether a row has changed. Of a problem that is only what all hosts agree on: each
 /// host has its own time for a death, and the output of a check can differ with each run. An
-/// instance that is not external is equal to its row in the lists that 0.2.0 has saved.
+/// instance that is not external is equal to its row in a saved list that lacks `is_external`.
 json::value compared_part(Kind kind, const json::value& row);
 
 }  // namespace grapevine::render

@@ -40,7 +40,6 @@ bool is_critical_alert(const json::value& alert) {
 
 DueList::DueList(const json::value& status, const std::map<std::string, json::value>& problems)
     : is_cut_(problems.size() >= kProblemsMax || items_at(status, "alerts").size() >= kAlertsMax) {
-    const bool has_own_alerts = value_at(status, "alerts").is_array();
     for (const json::value& problem : items_at(status, "problems")) {
         const std::string id = id_of_row(problem);
         unfinished_.insert(id);
@@ -49,11 +48,8 @@ DueList::DueList(const json::value& status, const std::map<std::string, json::va
         }
         if (string_at(problem, "kind") == to_string(control::ProblemKind::isolated))
             is_isolated_ = true;
-        const bool has_warning =
-            !std::ranges::all_of(items_at(problem, "alerts"), is_critical_alert);
-        if (has_own_alerts ? !has_warning : !truth_at(problem, "is_due")) continue;
-        json::object& row = (rows_[id] = problems.at(id)).get_object();
-        if (has_own_alerts) row["is_critical"] = false;
+        if (std::ranges::all_of(items_at(problem, "alerts"), is_critical_alert)) continue;
+        (rows_[id] = problems.at(id)).get_object()["is_critical"] = false;
     }
     for (const json::value& alert : items_at(status, "alerts")) {
         const std::string id = id_of_row(alert);

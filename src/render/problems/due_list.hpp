@@ -24,7 +24,7 @@ enum class Contact : std::uint8_t { fresh, steady };
 bool is_critical_alert(const json::value& alert);
 
 /// What people should be told of: a row for each critical alert, and one for each incident that has
-/// a warning. A daemon of 0.4.0 has no alerts of their own, so its rows are its due incidents.
+/// a warning.
 class DueList {
 public:
     DueList() = default;

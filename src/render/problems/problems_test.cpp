@@ -113,12 +113,12 @@ struct DueProblems : Problems {
     void report_outage() {
         start();
         run(1min);
-        set_due("service_down");
+        set_due("member_dead");
         ASSERT_EQ(reported(), Texts{"added x"});
     }
 };
 
-TEST_F(DueProblems, are_reported_when_due_when_critical_and_when_over) {
+TEST_F(DueProblems, are_reported_when_due_and_when_over) {
     add_host("b");
     start();
     set_problem("x");
@@ -127,8 +127,6 @@ TEST_F(DueProblems, are_reported_when_due_when_critical_and_when_over) {
     EXPECT_EQ(reported(), Texts{"added x"});
     set_due("member_dead", "other words");
     EXPECT_EQ(reported(), Texts{});
-    set_due("service_short", "other words");
-    EXPECT_EQ(reported(), Texts{"changed x"});
     problems.clear();
     EXPECT_EQ(reported(), Texts{"removed x"});
 }
@@ -139,7 +137,7 @@ TEST_F(DueProblems, one_that_ends_while_the_receiver_fails_is_reported_afterward
     run(1min);
     bool works = false;
     for (Host& each : hosts) each.succeeds = [&](const Command&) { return works; };
-    set_due("service_down");
+    set_due("member_dead");
     run(2min);
     problems.clear();
     (void)reported();
@@ -150,7 +148,7 @@ TEST_F(DueProblems, one_that_ends_while_the_receiver_fails_is_reported_afterward
 
 TEST_F(DueProblems, the_end_has_the_text_that_was_sent) {
     report_outage();
-    set_due("service_down", "other words");
+    set_due("member_dead", "other words");
     run(1min);
     problems.clear();
     run(1min);
@@ -191,19 +189,18 @@ TEST_F(DueProblems, neither_an_isolated_host_nor_a_full_list_ends_one) {
     EXPECT_EQ(reported(), Texts{"removed x"});
 }
 
-/// The daemons are those of 0.5.0, and one incident explains all their alerts.
+/// One incident explains all alerts.
 struct DueAlerts : DueProblems {
     DueAlerts() {
-        alerts.emplace();
         add_host("b");
         start();
         set_due("service_down");
     }
     void set_alerts(const Texts& due, const Texts& pending = {}) {
-        alerts.emplace();
+        alerts.clear();
         for (const Texts* ids : {&due, &pending}) {
             for (const std::string& id : *ids)
-                alerts->push_back(
+                alerts.push_back(
                     json::object{{"id", id}, {"is_due", ids == &due}, {"incident", "x"}});
         }
     }
@@ -228,7 +225,7 @@ TEST_F(DueAlerts, a_host_that_sees_the_recovery_later_does_not_post_the_alert_ag
     const auto end_on_one_host = [&] {
         Host& late = reporter == &hosts.front() ? hosts.back() : hosts.front();
         late.own_alerts = alerts;
-        alerts->pop_back();
+        alerts.pop_back();
         return &late;
     };
     Host* late = end_on_one_host();
