@@ -7,8 +7,11 @@ namespace grapevine::service {
 
 void fields(auto& coder, Of<ExpectedService> auto& service) {
     coder.varint("expected.needs", service.needs);
-    for (auto* time : {&service.needs_ms, &service.lost_ms, &service.read_ms, &service.retired_ms})
-        time_field(coder, *time);
+    time_field(coder, service.needs_ms);
+    time_field(coder, service.lost_ms);
+    std::int64_t unused_ms = 0;
+    time_field(coder, unused_ms);
+    time_field(coder, service.retired_ms);
     if (coder.has_rest(service.is_optional))
         coder.flag("expected.is_optional", service.is_optional);
 }

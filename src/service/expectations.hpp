@@ -17,10 +17,8 @@ namespace grapevine::service {
 
 struct ExpectedService {
     std::uint32_t needs = 0;
-    std::int64_t needs_ms = 0;  ///< When that number was written.
-    std::int64_t lost_ms = 0;   ///< When its last instance went unasked, or 0. So for the next.
-    /// When it was last read while no instance was available. Only 0.4.0 writes this.
-    std::int64_t read_ms = 0;
+    std::int64_t needs_ms = 0;    ///< When that number was written.
+    std::int64_t lost_ms = 0;     ///< When its last instance went unasked, or 0. So for the next.
     std::int64_t retired_ms = 0;  ///< When a person retired it.
     bool is_optional = false;     ///< Its last instances were.
     friend bool operator==(const ExpectedService&, const ExpectedService&) = default;

@@ -119,9 +119,8 @@ Clerk::WriteDelay Clerk::correct(service::ExpectedService& expected, const Evide
         if (!is_back) return delay;
         delay = of_instance;
     }
-    if (serves && (expected.lost_ms != 0 || expected.read_ms != 0)) delay = of_instance;
+    if (serves && expected.lost_ms != 0) delay = of_instance;
     if (serves || now_ms >= expected.lost_ms + kLostLifeMs) expected.lost_ms = 0;
-    if (serves || now_ms >= expected.read_ms + kReadLifeMs) expected.read_ms = 0;
     // Only a new registration lowers the number, and never the loss of an instance.
     const bool is_lowered = evidence.needs > 0 && evidence.needs < expected.needs &&
                             evidence.needs_ms > expected.needs_ms;

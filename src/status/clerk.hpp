@@ -20,7 +20,7 @@ public:
     /// After this absence a host retires by itself.
     static constexpr std::int64_t kEphemeralMs = 300'000;
     static constexpr std::int64_t kPermanentMs = 30 * 86'400'000LL;
-    /// The name of a service that has ended is kept this long, and so is a read that 0.4.0 reports.
+    /// The name of a service that has ended is kept this long.
     static constexpr std::int64_t kReadLifeMs = 360'000;
     static constexpr std::int64_t kLostLifeMs = 86'400'000;
     /// Whatever ends an expectation waits this much longer, because the view may be out of date.

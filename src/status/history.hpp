@@ -70,7 +70,7 @@ public:
     };
     struct Served {
         std::vector<std::string> names;
-        std::optional<std::vector<StoredAlert>> alerts{};  ///< Nothing: 0.4.0 has written it.
+        std::optional<std::vector<StoredAlert>> alerts{};  ///< Nothing: the row has none.
         friend bool operator==(const Served&, const Served&) = default;
     };
 

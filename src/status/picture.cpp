@@ -175,7 +175,6 @@ std::vector<service::Dismissal> dismissals_of_replaced(const std::vector<HostVie
 bool is_in_force(const service::Dismissal& dismissal, const std::vector<HostView>& hosts) {
     const auto host = find_host(hosts, dismissal.host);
     if (host == hosts.end()) return false;
-    // Daemons of 0.3.0 know no retirements.
     if (dismissal.instance.empty()) return host->is_retired || covers(dismissal, *host);
     return std::ranges::any_of(host->instances,
                                [&](const InstanceView& each) { return covers(dismissal, each); });

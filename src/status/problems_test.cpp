@@ -466,12 +466,6 @@ TEST_F(IncidentsTest, a_service_that_was_stopped_pages_only_while_its_callers_in
     EXPECT_TRUE(shown.problems.empty() && expected.empty() && firing.empty());
 }
 
-TEST_F(IncidentsTest, a_read_that_an_older_daemon_reports_is_testimony) {
-    expected["web"].read_ms = now_ms;
-    pass(400);
-    EXPECT_EQ(pages, (Texts{"+service_down:web", "-service_down:web"}));
-}
-
 TEST_F(IncidentsTest, testimony_pages_beside_a_working_instance_and_lapses_with_its_host) {
     add(2, "db");
     host(3).bulletin.testimonies = {
@@ -540,7 +534,6 @@ TEST_F(IncidentsTest, an_alert_lasts_while_instances_only_start) {
 TEST_F(IncidentsTest, an_announced_maintenance_pages_after_its_end_with_its_reason) {
     add(2, "db", NoteKind::drained);
     host(2).instances.back().maintenance_until_ms = now_ms + 600'000;
-    expected["db"].read_ms = now_ms;
     pass(600);
     EXPECT_TRUE(shown.problems.empty());
     pass(61);

@@ -68,12 +68,6 @@ void apply_expectation(Tally& tally, const service::ExpectedService& expected) {
     tally.needs = tally.is_retired ? 0 : std::max<std::uint64_t>(tally.needs, expected.needs);
     tally.is_lost = expected.lost_ms != 0;
     if (tally.total() == 0) tally.is_optional = expected.is_optional;
-    if (expected.read_ms != 0 && tally.serving() + tally.opening == 0) {
-        tally.witnesses.push_back(
-            {"",
-             kNobody,
-             {.service = tally.name, .since_ms = expected.read_ms, .is_insistent = true}});
-    }
 }
 
 control::ServiceVerdict verdict_of(const Tally& tally, const std::set<std::string>& unreachable) {
@@ -127,11 +121,7 @@ Tallies tally_services(const Overview& overview) {
         tally.name = name;
         if (const auto found = overview.expected.find(name); found != overview.expected.end())
             apply_expectation(tally, found->second);
-        // Hosts know which maintenance concerns their callers, except those of 0.4.0.
-        std::erase_if(tally.witnesses, [is_retired = tally.is_retired,
-                                        is_excused = tally.is_excused()](const Witness& each) {
-            return is_retired || (is_excused && each.host_id == kNobody);
-        });
+        if (tally.is_retired) tally.witnesses.clear();
         std::ranges::stable_partition(
             tally.witnesses, [](const Witness& each) { return each.testimony.is_insistent; });
         tally.verdict = verdict_of(tally, unreachable);
@@ -179,7 +169,7 @@ std::string witness_text(const Witness& witness) {
     }
     const std::vector<std::string>& tags = said.wish.tags;
     return fmt::format(
-        "callers{} {} no instance of {}{}", witness.host.empty() ? "" : " on " + witness.host,
+        "callers on {} {} no instance of {}{}", witness.host,
         said.cause == unreachable ? "reach" : "get", said.service,
         tags.empty() ? "" : fmt::format(" with the tag {}", fmt::join(tags, " and ")));
 }

@@ -52,7 +52,7 @@ struct Overview {
 
 /// A host whose callers get no instance.
 struct Witness {
-    std::string host;  ///< Empty for a daemon of 0.4.0, which does not say who it is.
+    std::string host;
     MemberId host_id = kNobody;
     service::Testimony testimony{};
 };

@@ -141,7 +141,7 @@ void Watch::testify(Instant now, const Tallies& tallies) {
         // Of two that stand, that of the lower id stays.
         return tally == tallies.end() || tally->second.witnesses.empty() ||
                std::ranges::any_of(tally->second.witnesses, [&](const Witness& other) {
-                   if (other.host_id == registry_.self() || other.host_id == kNobody) return false;
+                   if (other.host_id == registry_.self()) return false;
                    if (other.testimony.is_insistent != ours.is_insistent)
                        return other.testimony.is_insistent;
                    return !stands || other.host_id < registry_.self();
