@@ -111,7 +111,7 @@ struct Pass {
 [[nodiscard]] Outcome<SecretTicket> parse_ticket(std::string_view text);
 
 /// The key of a `voided` ruling that stands for every ticket with a lower `mode_epoch`, also for
-/// those that no member knows. Daemons of 0.4.0 pass such a ruling on, and do not obey it.
+/// those that no member knows.
 [[nodiscard]] PublicKey all_tickets_before(std::uint64_t mode_epoch);
 /// The inverse; nothing for the key of one ticket.
 [[nodiscard]] std::optional<std::uint64_t> mode_epoch_in(const PublicKey& key);

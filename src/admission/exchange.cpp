@@ -136,7 +136,7 @@ void Exchange::advance(Instant now) {
     if (now < deadline()) return;
     next_want_ = now + kPause;
     const std::vector<MemberId> asked = pick_(1);
-    // Without `enforce`, older daemons may be members, which never answer.
+    // Without `enforce`, members may run without admission, and never answer.
     const bool is_denied = std::exchange(is_answered_, false) || !ledger_.is_enforced();
     for (auto next = wanted_.begin(); next != wanted_.end();) {
         const auto each = next++;

@@ -18,7 +18,7 @@
 
 namespace grapevine::admission {
 
-/// "admission/NAME", which earlier releases ignore.
+/// "admission/NAME".
 [[nodiscard]] std::string bucket_of(std::string_view overlay);
 /// What a record announces of the operators that its member names. Their order does not count.
 [[nodiscard]] std::uint32_t mark_of_operators(const std::vector<PublicKey>& operators);

@@ -48,7 +48,7 @@ struct Want {
 /// depends on it.
 struct Enrolment {
     MemberId host;
-    std::int64_t since_ms = 0;  ///< 0: not known, because 0.4.0 has admitted it.
+    std::int64_t since_ms = 0;  ///< 0: not known.
     /// It is ephemeral, or a person has retired it. While it is away, a withdrawal does not keep
     /// it.
     bool is_dispensable = false;

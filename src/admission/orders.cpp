@@ -245,7 +245,7 @@ private:
                                   control::some_of({lost.begin(), lost.end()}));
     }
 
-    /// Daemons of 0.4.0 noted neither the time of an admission, nor their invitations.
+    /// A pass without its time predates the register, which then lacks invitations too.
     void warn_of_unlisted() {
         const bool is_swept = std::ranges::any_of(ledger_.rulings(), [](const auto& each) {
             const Ruling& ruling = each.second.ruling;
@@ -256,7 +256,8 @@ private:
         });
         if (is_swept || !is_older) return;
         draft_.warnings.emplace_back(
-            "invitations of 0.4.0 are not in the register, and may be open; to end them: grapevine "
+            "invitations from before the register are not listed, and may be open; to end them: "
+            "grapevine "
             "admission withdraw --all");
     }
 

@@ -12,8 +12,7 @@ Explanation explain(Reason reason) {
                     "start the host that made the invitation; if it runs or the key was rotated, "
                     "make a new invitation on a running member"};
         case Reason::unfit:
-            return {"its daemon is older than 0.4.0, or names no operator",
-                    "upgrade it, and set 'operators' there"};
+            return {"its daemon names no operator", "set 'operators' there"};
         case Reason::other_operators:
             return {"it names other operators", "set the same 'operators' on all hosts"};
         case Reason::renamed:

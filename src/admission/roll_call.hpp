@@ -12,7 +12,7 @@ namespace grapevine::admission {
 
 /// Finds out which members hold the evictions that an operator has just submitted here. It sends
 /// them to each living member, and asks for the papers of the evicted hosts. A member that holds
-/// an eviction answers with it, also one of 0.4.0. A machine (protocol/machine.hpp).
+/// an eviction answers with it. A machine (protocol/machine.hpp).
 class RollCall {
 public:
     /// Members that return within this time are asked too.

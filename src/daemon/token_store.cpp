@@ -18,15 +18,13 @@ namespace grapevine::daemon {
 namespace {
 
 const std::string kBucket = "tokens";
-/// All logins are one value, because their order matters. Older daemons do not read this bucket.
+/// All logins are one value, because their order matters.
 const std::string kLoginBucket = "logins";
 const std::string kLoginKey = "all";
 constexpr std::string_view kRootName = "root";
 constexpr std::size_t kTextMax = 4096;
 constexpr std::size_t kScopesMax = 3;
-/// In the place of the number of scopes: keys and topics follow, and then that number. Older
-/// daemons refuse such a token. They would read bytes at its end as services, and ignore its
-/// limits.
+/// In the place of the number of scopes: keys and topics follow, and then that number.
 constexpr std::uint64_t kLimitsMark = 127;
 static_assert(kLimitsMark > kScopesMax);
 
@@ -58,7 +56,6 @@ Bytes encode(const api::TokenEntry& entry) {
     writer.varint(entry.scopes.size());
     for (const api::Scope scope : entry.scopes) writer.integer(static_cast<std::uint8_t>(scope));
     write_token_list(writer, entry.overlays);
-    // 0.2.0 refuses a token with more bytes, which is better than to ignore its limit.
     for (const std::string& service : entry.services) writer.sized_text(service);
     return bytes;
 }

@@ -186,7 +186,7 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
             fmt::format("changes of services and of the shared map from '{}' are refused, because "
                         "they are dated ahead",
                         name_of(members.front())),
-            "set the clocks right, and upgrade that daemon if it is older than 0.3.0");
+            "set the clocks right");
     }
     if (const auto date = node.state().wipe_ahead()) {
         const auto now_ms = static_cast<std::int64_t>(node.moment(now).unix_ms);

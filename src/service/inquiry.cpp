@@ -12,7 +12,7 @@ namespace {
 
 void inquiry_fields(auto& coder, Of<Inquiry> auto& inquiry) {
     coder.sized("inquiry.name", inquiry.name, kServiceNameBytesMax);
-    // Older daemons refuse this purpose. Otherwise they would answer for their own readers.
+    // A flag in the purpose: the receiver answers for other hosts, and not for itself.
     constexpr unsigned kOnward = 0x80;
     auto purpose = static_cast<std::uint8_t>(static_cast<unsigned>(inquiry.purpose) |
                                              (inquiry.onward.empty() ? 0 : kOnward));

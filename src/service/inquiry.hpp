@@ -24,7 +24,6 @@ struct Inquiry {
     std::uint64_t fingerprint = 0;
     std::uint64_t failing = 0;  ///< See `fingerprint_of_failing`.
     /// Ask these hosts in turn, which the asker does not reach, and answer with RelayedAnswers.
-    /// Daemons up to 0.3.0 do not answer such an inquiry.
     std::vector<MemberId> onward{};
     friend bool operator==(const Inquiry&, const Inquiry&) = default;
 };

@@ -13,7 +13,7 @@
 
 // The signed description of a host ends with a *manifest*: the SHA-256 of all its instances. A
 // reader that gets the description together with several instances checks one signature for all.
-// Each instance keeps its own signature, for older daemons and for when it arrives alone.
+// Each instance keeps its own signature, for when it arrives alone.
 namespace grapevine::service {
 
 /// For fewer instances, the manifest would save less than its bytes cost.

@@ -24,7 +24,7 @@
 // troubles has neither. Times are those of the overlay, in milliseconds since 1970.
 namespace grapevine::service {
 
-/// The numbers are published. Older daemons ignore a note of a kind that they do not know.
+/// The numbers are published. A note of an unknown kind is ignored.
 enum class NoteKind : std::uint8_t {
     failing,
     crashed,

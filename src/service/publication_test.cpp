@@ -83,7 +83,7 @@ TEST(Publication, other_keys_are_none) {
     }
 }
 
-/// With more and longer tags, and more metadata, than older daemons take.
+/// With more and longer tags, and more metadata, than the first lists of an entry hold.
 control::ServiceSpec large_spec() {
     control::ServiceSpec spec{.id = "", .name = "app:v1"};
     spec.consul = {.tags = {"z", "", "m" + std::string(200, 'x'), "z"},

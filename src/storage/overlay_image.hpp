@@ -37,7 +37,7 @@ struct OverlayImage {
     bool has_identity = false;
     std::array<std::uint8_t, 32> identity_seed{};
     Incarnation incarnation;  ///< The highest ever used.
-    Epoch epoch;              ///< The highest that was stored; the first release stores none.
+    Epoch epoch;              ///< The highest that was stored, or 0.
     std::vector<wire::StateItem> own_items;
     Version own_version;
     Version own_collected;
@@ -50,9 +50,9 @@ struct OverlayImage {
 
 /// The bucket of an overlay: "overlay/NAME".
 std::string bucket_of(std::string_view overlay);
-/// "epoch/NAME". A bucket of its own, because the first release reports unknown keys as damaged.
+/// "epoch/NAME".
 std::string epoch_bucket_of(std::string_view overlay);
-/// "streams/NAME". Likewise, for releases before 0.6.0.
+/// "streams/NAME".
 std::string streams_bucket_of(std::string_view overlay);
 
 /// Takes the entries of the three buckets.

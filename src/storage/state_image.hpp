@@ -31,7 +31,7 @@ std::string state_bucket_of(std::string_view overlay);
 /// Whether the bucket is that of a shared map.
 bool is_state_bucket(std::string_view bucket);
 
-/// "horizon/NAME". A bucket of its own, because earlier releases report unknown keys as damaged.
+/// "horizon/NAME".
 std::string horizon_bucket_of(std::string_view overlay);
 
 StateImage load_state(std::vector<Entry> entries, const std::vector<Entry>& horizon);

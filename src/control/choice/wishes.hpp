@@ -7,7 +7,7 @@
 #include "control/overlay_spec.hpp"
 
 // What an instance asks of other hosts when it is not available. It stands in its metadata, which
-// every way of registering can set, and which older daemons store and pass on.
+// every way of registering can set.
 namespace grapevine::control {
 
 inline constexpr std::string_view kWhenSilentKey = "grapevine_when_silent";

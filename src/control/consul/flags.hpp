@@ -13,7 +13,7 @@
 
 // Consul stores a number with each key. A cell of the shared map has no room for it, so it is the
 // value of another key: "VERSION FLAGS". It counts only while the key has that version. So every
-// other write resets it, also one of an older daemon.
+// other write resets it.
 namespace grapevine::control {
 
 /// Followed by the key.

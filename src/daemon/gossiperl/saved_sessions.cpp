@@ -52,8 +52,8 @@ std::optional<client::SavedSession> parse_session(const storage::Entry& entry) {
     session.name = std::move(*name);
     session.secret = std::move(*secret);
     session.address = *endpoint;
-    // A reboot has ended the client, and the next one at its port may want other types. Earlier
-    // releases did not store the boot.
+    // A reboot has ended the client, and the next one at its port may want other types. A row can
+    // lack the boot.
     const std::optional<std::string> boot = decoded(object.if_contains("boot"));
     if (boot && *boot != boot_of_host()) return session;
     for (const json::value& type : types->as_array()) {

@@ -45,7 +45,7 @@ void add_detection(Listing& list, const protocol::ProtocolConfig& config) {
     list.add("burst_count", config.burst_count);
     list.add("burst_gap", config.burst_gap);
     list.add("burst_patience", config.burst_patience);
-    // Without it, the fingerprint equals that of a daemon before 0.4.0.
+    // Members compare fingerprints, and a pause of zero is no part of theirs.
     if (config.ring_pause > Duration::zero()) list.add("ring_pause", config.ring_pause);
     list.add("heartbeat_interval", config.heartbeat_interval);
     list.add("heartbeat_fail", config.heartbeat_fail);

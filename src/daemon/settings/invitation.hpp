@@ -33,7 +33,7 @@ inline constexpr std::size_t kInvitationBytesMax = 48 * 1024;
 ///             operator count u8 (1 or more), if there are any, per operator: public key 32 bytes
 ///             checksum u32: CRC-32 (IEEE 802.3) of all bytes before it
 ///
-/// Common settings stand before that, where daemons from 0.2.0 to 0.4.0 skip them:
+/// Common settings stand before that:
 ///
 ///     "gvs." base64url(settings as in FORMAT.md 7.2, kind 5; their CRC-32) "-."
 ///

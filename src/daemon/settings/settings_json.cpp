@@ -167,7 +167,7 @@ Outcome<void> read_tls(const Section& top, const std::filesystem::path& priv,
     std::string authorities;
     if (section->has("cacertfile")) authorities = GV_TRY(path_at("cacertfile"));
     section->warn_of_unknown(settings.warnings);
-    // Earlier releases started without it.
+    // The server works without the chain.
     if (!authorities.empty() && !may_exist(authorities)) {
         settings.warnings.push_back(
             fmt::format("{}: rest_ssl.cacertfile: {} does not exist, so no chain is sent",

@@ -40,7 +40,7 @@ Outcome<void> Overlay::adopt_notice(Instant now, wire::NoticeKind kind, std::str
         if (plan->stage == RolloutStage::canary) plan->stage = RolloutStage::returned;
         return node(now)->notices(now)->propose(sign_stages(*std::move(plan), signer));
     }
-    // Members of all releases would wipe their records again for a higher epoch. At the same epoch,
+    // Members would wipe their records again for a higher epoch. At the same epoch,
     // a notice replaces only that of a former operator.
     const bool keeps_epoch = kind == wire::NoticeKind::wipe && name == protocol::kRecordsPart;
     if (keeps_epoch && is_authorised(notice)) return {};

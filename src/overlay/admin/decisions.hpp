@@ -15,8 +15,8 @@ namespace grapevine::overlay {
 /// Where the configured keys and operators disagree with what the overlay has decided.
 [[nodiscard]] std::vector<control::Condition> decision_conditions(const Overlay& overlay);
 
-/// At least as many living members share other common settings as share ours. Members of releases
-/// before 0.5.0 do not tell theirs, and are not counted.
+/// At least as many living members share other common settings as share ours. Members that tell
+/// none are not counted.
 [[nodiscard]] std::optional<control::Condition> settings_condition(const Overlay& overlay);
 
 /// Other members obey a decision whose signer is no operator here.

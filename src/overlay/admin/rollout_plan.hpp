@@ -44,8 +44,7 @@ inline constexpr Duration kHealthIntervalMax = std::chrono::hours(1);
 /// At the limit: refused.
 inline constexpr std::size_t kRolloutValuesMax = 24;
 
-/// The upper 32 bits of the salt of a roll-out whose operator accepts more traffic. Older members
-/// would refuse a further field or setting, and they take any salt.
+/// The upper 32 bits of the salt of a roll-out whose operator accepts more traffic.
 inline constexpr std::uint64_t kSaltAllowsTraffic = 0xffff'ffff'0000'0000;
 
 /// The content of a configuration notice. It is self-contained, so a member that was away needs no

@@ -28,7 +28,7 @@ constexpr WallTime kWall{1'700'000'000'000};
 constexpr const char* kKey = "key";
 
 enum class Port : std::uint8_t { old, native };
-/// `unbridged` has both overlays, as an earlier release; `only_old` is like an original daemon.
+/// `unbridged` has both overlays without a bridge; `only_old` is like an original daemon.
 enum class Kind : std::uint8_t { bridged, unbridged, only_old };
 
 struct Host {

@@ -56,8 +56,7 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
                          fmt::format("two daemons have run as the member '{}', from copies of one "
                                      "state folder; {}",
                                      other->where, kTwinLoss),
-                         "see `grapevine info` on that host; if both daemons are older than 0.3.0, "
-                         "stop the copy, and start it with an empty state folder"});
+                         "see `grapevine info` on that host"});
     }
     return found;
 }

@@ -15,7 +15,7 @@ constexpr std::uint32_t kLeap = 1024;
 /// A judge that yields ends at once, so it cannot repeat a verdict that is lost.
 constexpr int kVerdictCopies = 3;
 
-/// Added to the age of an original. It exceeds every true age, so each release judges alike.
+/// Added to the age of an original. It exceeds every true age.
 constexpr std::uint64_t kOriginalLeadMs = std::uint64_t{1} << 48U;
 
 Incarnation raised_by(Incarnation incarnation, std::uint64_t count) {

@@ -26,7 +26,7 @@ namespace grapevine::overlay {
 ///
 /// * It echoes our nonce in a greeting. Then the twin with the lower boot judges, so that the two
 ///   cannot decide differently. It compares their ages, because the clock of a copy is often wrong.
-/// * It answers no greeting (it is of an older release, or out of reach), but refutes us again and
+/// * It answers no greeting (it is out of reach), but refutes us again and
 ///   again through other members. Then our incarnation leaps beyond what an earlier life has
 ///   reached, and it refutes that too. Such a twin cannot be told to yield, so we do.
 ///

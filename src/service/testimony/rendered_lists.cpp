@@ -10,7 +10,7 @@
 namespace grapevine::service {
 namespace {
 
-/// Renderers before 0.4.0 send no id.
+/// The header with the id is optional.
 const std::string& id_of(const control::AttachedReader& renderer) {
     return renderer.id.empty() ? renderer.who : renderer.id;
 }

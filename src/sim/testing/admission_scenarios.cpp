@@ -320,7 +320,7 @@ std::string rulings_on_both_sides(std::uint64_t seed) {
     return group.finding;
 }
 
-/// m6 has a pass that no member holds, as after an absence under 0.4.0.
+/// m6 has a pass that no member holds.
 std::string forgotten_pass(std::uint64_t seed) {
     Grown group(seed);
     World& world = group.world;

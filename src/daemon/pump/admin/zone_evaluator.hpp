@@ -30,7 +30,7 @@ namespace grapevine::daemon {
 /// One thread at a time; takes at most 10 ms per statement and call.
 class ZoneEvaluator {
 public:
-    /// Untyped as in the first release: all members must compute the same rows.
+    /// Untyped: all members must compute the same rows.
     explicit ZoneEvaluator(sql::Guard::Clock clock)
         : engine_(std::move(clock), sql::Typing::untyped) {}
 
