@@ -1,4 +1,4 @@
-"""Programs that a release has broken, each beside the program that asked for that change.
+"""Pairs of programs that want opposite things of a library. Both must get their results.
 
 The tests make namespaces, in which they have the port 80 and reach no name server.
 """
@@ -228,9 +228,8 @@ class TestArgumentsInPlainJavaScript:
         return json.loads(start(world, "env", "-C", BUILT / "typescript", "node",
                                 "--input-type=module", "-e", source).read())
 
-    @pytest.mark.parametrize("empty", ["{}", "[]", "new (class Signal {})()", "new Map()",
-                                       "new ArrayBuffer(0)"])
-    def test_an_empty_value_is_an_empty_payload(self, world: World, empty: str) -> None:
+    @pytest.mark.parametrize("empty", ['""', "new Uint8Array()"])
+    def test_empty_text_and_bytes_are_an_empty_payload(self, world: World, empty: str) -> None:
         assert self.run(world, f"""
             const events = await client.subscribe("t");
             await client.serve("q", (query) => `got ${{query.text}}`);
@@ -239,12 +238,14 @@ class TestArgumentsInPlainJavaScript:
                     (await client.ask("q", {empty}, {{ timeoutMs: 30000 }})).answers[0].text];
         """) == ["", "", "got "]
 
-    def test_content_is_not_replaced_by_an_empty_payload(self, world: World) -> None:
+    def test_no_other_value_is_a_payload(self, world: World) -> None:
         assert self.run(world, """
-            const calls = [true, 42, { id: 7 }, new Date(), new ArrayBuffer(1)].flatMap((value) =>
+            const values = [{}, [], new (class Signal {})(), new Map(), new ArrayBuffer(0),
+                true, 42, { id: 7 }, new Date(), new ArrayBuffer(1)];
+            const calls = values.flatMap((value) =>
                 [client.put("k", value), client.publish("t", value), client.ask("q", value)]);
             return (await Promise.allSettled(calls)).map((each) => each.reason?.name);
-        """) == ["TypeError"] * 15
+        """) == ["TypeError"] * 30
 
     @pytest.mark.parametrize("own", ["{ handlers: new Map([[1, 2]]) }", "{ id: 1n }",
                                      "{ get self() { return this; } }", "new Map([[1, 2]])"])
