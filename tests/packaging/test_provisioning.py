@@ -185,19 +185,12 @@ def test_a_bad_service_file_does_not_stop_a_change_of_settings(site: Pair) -> No
     beta.run(f"{dns}8604")
 
 
-def test_a_daemon_that_is_stopped_or_cannot_reload_is_restarted(site: Pair) -> None:
+def test_a_stopped_daemon_is_started(site: Pair) -> None:
     _, beta = site
     beta.run("systemctl stop grapevine")
     check_changes("the role starts a stopped daemon", beta)
-    # Before 0.3.0 the program has no such command.
-    old = beta.root / "usr/local/bin/grapevine"
-    old.write_text('#!/bin/sh\n[ "$1" != reload ] || set -- unknown\n'
-                   'exec /usr/bin/grapevine "$@"\n')
-    old.chmod(0o755)
-    pids = {beta.run(PID), beta.run(f"{apply_with_cookbook(beta, 'true')}; {PID}")}
-    check_changes("the role sets a label", beta, labels={"row": "c"})
-    old.unlink()
-    check(len(pids | {beta.run(PID)}) == 3, "both tools restart an old daemon")
+    pid = beta.run(f"systemctl reset-failed; systemctl stop grapevine; {PID}")
+    check(beta.run(f"{apply_with_cookbook(beta, 'true')}; {PID}") != pid, "so does the cookbook")
 
 
 def test_a_missing_script_of_a_template_is_shown(site: Pair) -> None:

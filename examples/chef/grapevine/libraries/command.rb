@@ -4,9 +4,8 @@ require 'open3'
 # The commands of the recipe. Chef's `execute` either shows its input or hides its errors. Here a
 # failure raises what the program has printed as its error, which contains no key or invitation.
 module GrapevineCommand
-  # The exit codes of `reload` if the command (2) or the daemon (4) is too old to have it, or if no
-  # daemon answers (3 and 5).
-  NO_RELOAD_CODES = [2, 3, 4, 5].freeze
+  # The exit codes of `reload` if no daemon answers.
+  NO_RELOAD_CODES = [3, 5].freeze
   # The conditions that a refused configuration leaves.
   REFUSALS = %w[reload_failed overlay_failed].freeze
 

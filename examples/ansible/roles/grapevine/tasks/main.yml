@@ -82,7 +82,7 @@
   register: grapevine_info
   changed_when: false
   failed_when: false
-  when: grapevine_reloading is not skipped and grapevine_reloading.rc not in [0, 2, 3, 4, 5]
+  when: grapevine_reloading is not skipped and grapevine_reloading.rc not in [0, 3, 5]
 
 # A restart with a refused file would take the host out of its overlay.
 - name: Take a refused configuration back
@@ -97,8 +97,7 @@
       (grapevine_info.stdout | from_json).conditions | map(attribute='name') |
       intersect(['reload_failed', 'overlay_failed']) | length > 0
 
-# A reload cannot apply settings such as dns.bind. Its exit code is 2 or 4 if the command or the
-# daemon is too old to have it, and 3 or 5 if no daemon answers.
+# A reload cannot apply settings such as dns.bind. Its exit code is 3 or 5 if no daemon answers.
 - name: Run the daemon with this configuration
   ansible.builtin.systemd:
     name: grapevine
@@ -106,7 +105,7 @@
     state: "{{ 'restarted' if grapevine_needs_restart | bool else 'started' }}"
   vars:
     grapevine_needs_restart: >-
-      {{ grapevine_reloading is not skipped and (grapevine_reloading.rc in [2, 3, 4, 5] or
+      {{ grapevine_reloading is not skipped and (grapevine_reloading.rc in [3, 5] or
          (grapevine_reloading.stdout | from_json).keys_needing_restart | length > 0) }}
   register: grapevine_starting
   ignore_errors: "{{ grapevine_configuration is changed and not ansible_check_mode }}"
