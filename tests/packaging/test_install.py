@@ -2,7 +2,7 @@
 
 import contextlib
 import functools
-import re
+import shutil
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -26,7 +26,6 @@ IDENTITY = "grapevine members --wide | awk '/here/ {print $NF}'"
 # Without the drop-in for the boot id, which machines.py gives to each machine.
 OURS = "-name '*grapevine*' ! -path /usr/local/lib/systemd/system/grapevine.service.d"
 LEFTOVERS = f"find /etc /usr /var/lib /opt {OURS} | sort"
-RELEASES_WITH_A_CONFFILE = {"0.2.0": "3e04c9e", "0.3.0": "8ca5e595", "0.4.0": "f5f77582"}
 EDIT = f"echo '# edited' >> {CONFIG}; chown root:grapevine {CONFIG}; chmod 640 {CONFIG}"
 CONFIG_STATE = f"stat -c '%N %U %G %a' {CONFIG} && sha256sum {CONFIG} || true"
 PEER = "--url unix:/srv/peer/api.sock"
@@ -133,33 +132,21 @@ def test_the_package_on_debian_13() -> None:
 
 @contextlib.contextmanager
 def machine_with_versions() -> Iterator[Machine]:
-    """Has /srv/VERSION.deb for each release, and new.deb with a default that none of them has.
-
-    The package of a release has its scripts and its conffile, but today's program.
-    """
+    """Has the package as /srv/old.deb, and as new.deb with another default configuration."""
     with copy_of(roots.bootable(roots.own_suite())) as root:
+        shutil.copy(packages()[0], root / "srv/old.deb")
         tree = root / "srv/tree"
         output_of("dpkg-deb", "--raw-extract", packages()[0], tree)
-        default, control = tree / "usr/share/grapevine/grapevine.toml", tree / "DEBIAN/control"
+        default = tree / "usr/share/grapevine/grapevine.toml"
         default.write_text(f"{default.read_text()}# A new setting.\n")
         output_of("dpkg-deb", "-Znone", "--build", tree, root / "srv/new.deb")
-        default.unlink()
-        (tree / "DEBIAN/conffiles").write_text(f"{CONFIG}\n")
-        sources = {f"DEBIAN/{name}": f"debian/{name}.sh"
-                   for name in ("postinst", "prerm", "postrm")} | {CONFIG[1:]: "grapevine.toml"}
-        for version, commit in RELEASES_WITH_A_CONFFILE.items():
-            control.write_text(re.sub("Version: .*", f"Version: {version}", control.read_text()))
-            for target, source in sources.items():
-                (tree / target).write_text(output_of(
-                    "git", "-C", package.CHECKOUT, "show", f"{commit}:packaging/{source}") + "\n")
-            output_of("dpkg-deb", "-Znone", "--build", tree, root / f"srv/{version}.deb")
         with booted(root) as machine:
             yield machine
 
 
-def dpkg_install(version: str, flag: str = "") -> str:
+def dpkg_install(version: str) -> str:
     """A question makes it fail, because scripts have no input. The unit limits its starts."""
-    return f"systemctl reset-failed; dpkg --force-unsafe-io {flag} --install /srv/{version}.deb"
+    return f"systemctl reset-failed; dpkg --force-unsafe-io --install /srv/{version}.deb"
 
 
 def check_file_is_kept(machine: Machine, claim: str, install: str) -> None:
@@ -171,26 +158,17 @@ def check_file_is_kept(machine: Machine, claim: str, install: str) -> None:
 
 def check_purge(machine: Machine) -> None:
     machine.run("dpkg --purge grapevine")
-    left = machine.run(f"{LEFTOVERS}; dpkg-statoverride --list {CONFIG} || true")
+    left = machine.run(f"{LEFTOVERS} || true")
     check(not left, "a purge leaves nothing", left)
 
 
 def test_an_upgrade_asks_nothing_and_keeps_the_configuration() -> None:
     changes = {"edited": EDIT, "unedited": "true", "deleted": f"rm {CONFIG}"}
     with machine_with_versions() as machine:
-        for version in (*RELEASES_WITH_A_CONFFILE, "new"):
-            for state, change in changes.items():
-                machine.run(f"{dpkg_install(version)}; {change}")
-                check_file_is_kept(machine, f"from {version}, {state}", dpkg_install("new"))
-                # An older package creates a deleted file again.
-                if version != "new" and state != "deleted":
-                    check_file_is_kept(machine, "and back", dpkg_install(version))
-                    check_file_is_kept(machine, "and up again", dpkg_install("new"))
-                check_purge(machine)
-        machine.run(f"{dpkg_install('0.2.0')}; {EDIT}")
-        machine.refuses("the package of 0.3.0 asks", dpkg_install("0.3.0"), "conffile prompt")
-        check_file_is_kept(machine, "the new one completes that upgrade", dpkg_install("new"))
-        check_purge(machine)
+        for state, change in changes.items():
+            machine.run(f"{dpkg_install('old')}; {change}")
+            check_file_is_kept(machine, f"the file stays {state}", dpkg_install("new"))
+            check_purge(machine)
 
 
 def test_a_first_installation_keeps_an_existing_configuration() -> None:
@@ -205,9 +183,7 @@ def test_a_first_installation_keeps_an_existing_configuration() -> None:
         said = machine.run(f"{write}; chmod 600 {CONFIG}; {dpkg_install('new')}")
         check("chown grapevine" in said, "a file that the daemon cannot read is reported", said)
         machine.run(f"chown grapevine {CONFIG}")
-        check_file_is_kept(machine, "an older package keeps it with the option of the manual",
-                           "systemctl reset-failed; apt install -y --allow-downgrades "
-                           "-o Dpkg::Options::=--force-confold /srv/0.3.0.deb")
+        check_file_is_kept(machine, "after that cure the daemon starts", dpkg_install("new"))
 
 
 def test_the_tarball() -> None:

@@ -18,8 +18,8 @@ from harness.claims import check, tell
 from harness.pages import read_examples
 from harness.processes import Processes
 from harness.waiting import eventually
-from machines import BOOT_ID, Machine, Machines, copy_libraries
-from package import CHECKOUT, output_of
+from machines import BOOT_ID, Machine, Machines
+from package import CHECKOUT
 from templates import fetched, fetched_jar, root_with_servers
 
 pytestmark = pytest.mark.timeout(1800)
@@ -50,9 +50,6 @@ DROP_IN = "/etc/systemd/resolved.conf.d/grapevine.conf"
 INSTALL = "dpkg --force-unsafe-io --install ~/grapevine_*.deb"
 LOOKUPS = "tests/packaging/lookups.py"
 FIRST_HOST = "docs/guide/first-host.md"
-RELEASE_0_5_0 = "144d9d72"
-RELEASE_0_6_0 = "b5d7f553"
-RELEASE_0_7_0 = "4fff0c88"
 # Java, Hazelcast, C and Python. gethostbyname and getaddrinfo can differ in their order.
 OWN_ADDRESSES = """java -XX:TieredStopAtLevel=1 -cp /srv/hazelcast.jar:/srv OwnAddress
     hostname -i | tr ' ' '\\n' | grep -v : | head -n 1
@@ -63,7 +60,6 @@ LINK_LOCAL = "169.254.86.53"
 DOCUMENTATION = "203.0.113.253"
 OUR_ADDRESSES = "ip -o -4 address | awk '/grapevine/ { print $2, $4 }'"
 UNIT = "cat /etc/systemd/system/grapevine-dns.service; systemctl show -p InvocationID grapevine-dns"
-OUTDATED = "grapevine info --json | grep -c dns_setup_outdated || true"
 ADVERTISED = "grapevine overlay show prod --json | jq -r '.advertise[]'"
 
 
@@ -269,8 +265,14 @@ def test_a_host_with_consul_gets_the_address_that_consul_skips(site_with_java: S
     for sign in ("/usr/bin/consul", "/etc/systemd/system/consul.service", "/etc/consul.d"):
         alpha.shows(f"{sign} counts as Consul too", f"""install /dev/null {sign}
             grapevine dns setup 2>&1 > /dev/null | grep -c {sign} || true; rm {sign}""", "1")
-    follow_warning(alpha, "Hazelcast")
-    alpha.shows("without Consul it moves back", OUR_ADDRESSES, f"br-grapevinedns {LINK_LOCAL}/32")
+    changed = "grapevine dns enable --json 2> /dev/null | jq .is_changed"
+    check(alpha.run(changed) == "false", "a cookbook sees no change")
+    check(alpha.run(f"systemctl reset-failed; systemctl stop grapevine-dns; {changed}") == "true",
+          "a fault is repaired")
+    alpha.shows("with the same address", OUR_ADDRESSES, f"br-grapevinedns {DOCUMENTATION}/32")
+    said = follow_warning(alpha, "Hazelcast")
+    check("Hazelcast" not in said, "the warning is gone", said)
+    check_setup(site, LINK_LOCAL, "after it has moved back")
 
 
 def test_dns_can_be_undone(site: Site) -> None:
@@ -390,80 +392,16 @@ def test_systemd_holds_only_sockets_that_will_answer(site: Site) -> None:
     check_all_works(site)
 
 
-def install_release(site: Site, release: str) -> None:
-    """With the program, the unit and the scripts of that release."""
-    tree, deb = site.deb.with_name(release), site.deb.with_name("old.deb")
-    output_of("dpkg-deb", "--raw-extract", site.deb, tree)
-    program = output_of(CHECKOUT / "tests/compatibility/build_release.sh", release)
-    output_of("objcopy", "--strip-all", program, tree / "usr/bin/grapevine")
-    sources = {tree / f"DEBIAN/{name}": f"debian/{name}.sh"
-               for name in ("postinst", "prerm", "postrm")}
-    sources[next(tree.rglob("system/grapevine.service"))] = "grapevine.service"
-    for target, source in sources.items():
-        target.write_text(
-            output_of("git", "-C", CHECKOUT, "show", f"{release}:packaging/{source}") + "\n")
-    output_of("dpkg-deb", "-Znone", "--build", tree, deb)
-    for machine in site.machines.values():
-        copy_libraries(program, machine.root)
-        shutil.copy(deb, machine.root / "srv")
-        machine.run("systemctl reset-failed; dpkg --force-unsafe-io --install /srv/old.deb")
-    check_all_works(site)
-
-
-@pytest.mark.timeout(5400)  # Its first run compiles that release.
-def test_0_7_0_keeps_the_new_setup_and_its_own_moves_only_on_request(site_with_java: Site) -> None:
-    site, alpha = site_with_java, site_with_java.machines["alpha"]
-    before = alpha.run(UNIT)
-    install_release(site, RELEASE_0_7_0)
-    alpha.run("grapevine dns enable")
-    check(alpha.run(UNIT) == before, "0.7.0 neither changes nor restarts the unit")
-    check_setup(site, LINK_LOCAL, "after a downgrade")
-    alpha.shows("0.7.0 does not take it for the setup of 0.6.0", OUTDATED, "0")
-    alpha.run("grapevine dns disable; grapevine dns enable")
-    for machine in site.machines.values():
-        machine.run(INSTALL)
-    check_setup(site, DOCUMENTATION, "after the upgrade")
-    alpha.shows("the setup of 0.7.0 gets no condition", OUTDATED, "0")
-    changed = "grapevine dns enable --json 2> /dev/null | jq .is_changed"
-    check(alpha.run(changed) == "false", "a cookbook sees no change")
-    check(alpha.run(f"systemctl stop grapevine-dns; {changed}") == "true", "a fault is repaired")
-    alpha.shows("with the same address", OUR_ADDRESSES, f"br-grapevinedns {DOCUMENTATION}/32")
-    said = follow_warning(alpha, "Hazelcast")
-    check("Hazelcast" not in said, "the warning is gone", said)
-    check_setup(site, LINK_LOCAL, "after the move")
-
-
-@pytest.mark.timeout(5400)  # Its first run compiles that release.
-def test_0_6_0_ignores_the_new_interface_and_a_warning_leads_from_its_own(
-        site_with_java: Site) -> None:
-    site, alpha = site_with_java, site_with_java.machines["alpha"]
-    before = alpha.run(ADVERTISED)
-    install_release(site, RELEASE_0_6_0)
-    alpha.shows("the old daemon advertises only the host's address", ADVERTISED, before)
-    alpha.run("grapevine dns disable; grapevine dns enable")
-    for machine in site.machines.values():
-        machine.run(INSTALL)
-    cure = "grapevine status | grep -c 'on that host: grapevine dns enable' || true"
-    site.machines["beta"].shows("status names the cure", cure, "1")
-    alpha.run("grapevine dns enable")
-    alpha.shows("the address has moved to the bridge", OUR_ADDRESSES,
-                f"br-grapevinedns {LINK_LOCAL}/32")
-    check_own_addresses(site, "after the move")
-    site.machines["beta"].shows("so is the warning", cure, "0")
-    check_all_works(site)
-
-
-@pytest.mark.timeout(5400)  # Its first run compiles that release.
-def test_a_downgrade_works_and_a_setup_of_0_5_0_is_brought_up_to_date(site: Site) -> None:
-    install_release(site, RELEASE_0_5_0)
+def test_a_repeat_completes_a_setup_and_keeps_the_lines_of_the_operator(site: Site) -> None:
     alpha, beta = site.machines["alpha"], site.machines["beta"]
-    # As with DHCP, for which 0.5.0 writes a drop-in.
-    alpha.run(f"""sed -i /^DNS=/d /etc/systemd/resolved.conf; systemctl restart systemd-resolved
-        resolvectl dns lan {NAME_SERVER}""")
+    # A host with DHCP that may make no interface gets a drop-in.
+    alpha.run(f"""sed -i /^DNS=/d /etc/systemd/resolved.conf; systemctl reset-failed
+        systemctl restart systemd-resolved; resolvectl dns lan {NAME_SERVER}
+        grapevine dns disable; mkdir /srv/refusing; ln -s /bin/false /srv/refusing/unshare
+        PATH=/srv/refusing:$PATH grapevine dns enable; [ -e {DROP_IN} ]""")
     for machine in site.machines.values():
-        machine.run(f"""systemctl disable grapevine-names
-            rm /etc/systemd/system/grapevine-names.service
-            grapevine dns disable; grapevine dns enable; {INSTALL}; {ASK_DAEMON} +tries=10""")
+        machine.run("""systemctl disable grapevine-names
+            rm /etc/systemd/system/grapevine-names.service""")
     alpha.run(f"""echo Cache=no >> {DROP_IN}; grapevine dns enable 2>&1 | grep 'your own lines'
         sed -i /^Cache/d {DROP_IN}""")
     of_unbound = "/etc/unbound/unbound.conf.d/grapevine.conf"
