@@ -6,7 +6,7 @@
 
 LOG_FOLDER=build/log
 STEPS_FAILED=0
-STEP_ROWS=() # "name result seconds note", for the table at the end
+STEP_ROWS=() # "name|result|seconds|processor seconds|note", for the table at the end
 TESTS_PASSED=0
 TESTS_FAILED=0
 TESTS_SKIPPED=0
@@ -14,11 +14,11 @@ TESTS_SKIPPED=0
 # first of the first kind, and uses the processor time that is left.
 WAITING_STEPS=''
 COMPUTING_STEPS=''
-# Steps that run beside the others at the usual priority, once the step SIDE_BEGINS_WITH begins.
-SIDE_STEPS=''
-SIDE_BEGINS_WITH=''
+# Lanes of steps that run beside the others at the usual priority, by the step that starts each.
+declare -A SIDE_LANES=()
 declare -A LANE_OF=() # For each step that runs in the background, the process that performs it.
 STEP_PID=''
+declare -A UNREPORTED=() # For each such step until its result is shown, its number.
 # If it is set, steps that pass leave their results there, and a later run does not repeat them.
 RESUME_FOLDER=''
 
@@ -79,12 +79,12 @@ skip_if_unchanged() {
 
 # Adds the result of an earlier run to the table. Fails if the step has not passed before.
 resume_step() {
-    local seconds passed skipped note
+    local seconds processor passed skipped note
     [[ -n $RESUME_FOLDER && -s $RESUME_FOLDER/$1 ]] || return 1
-    read -r seconds passed skipped note <"$RESUME_FOLDER/$1"
+    read -r seconds processor passed skipped note <"$RESUME_FOLDER/$1"
     TESTS_PASSED=$((TESTS_PASSED + passed))
     TESTS_SKIPPED=$((TESTS_SKIPPED + skipped))
-    STEP_ROWS+=("$1|passed|$seconds|$note${note:+, }in an earlier run")
+    STEP_ROWS+=("$1|passed|$seconds|$processor|$note${note:+, }in an earlier run")
 }
 
 # run_steps NAME...: all of them, also after one that failed.
@@ -101,9 +101,14 @@ run_steps() {
     trap interrupt_steps INT TERM
     for name in "$@"; do
         index=$((index + 1))
-        [[ " $WAITING_STEPS " != *" $name "* ]] || start_lane 19 "$COMPUTING_STEPS" "${@:index+1}"
-        [[ $name != "$SIDE_BEGINS_WITH" ]] || start_lane 0 "$SIDE_STEPS" "${@:index+1}"
-        run_step "$name" "[$index/$#]"
+        [[ " $WAITING_STEPS " != *" $name "* ]] || start_lane 19 "$COMPUTING_STEPS" "$index" "$@"
+        start_lane 0 "${SIDE_LANES[$name]:-}" "$index" "$@"
+        if [[ -z ${LANE_OF[$name]:-} ]]; then
+            run_step "$name" "[$index/$#]"
+        elif [[ -n ${UNREPORTED[$name]:-} ]]; then
+            STEP_PID=${LANE_OF[$name]}
+            await_step "$name" "[$index/$#]"
+        fi
     done
     trap - INT TERM
 }
@@ -116,21 +121,30 @@ interrupt_steps() {
     exit 130
 }
 
-# Leaves the exit code and the seconds in NAME.result.
+# Leaves the exit code, the seconds and the processor's seconds in NAME.result.
 perform_step() {
-    local started=$SECONDS code=0
-    # With `&`, because `||` would switch off `set -e` inside.
-    STEP=$1 "step_$1" >"$LOG_FOLDER/$1.txt" 2>&1 </dev/null &
-    wait $! || code=$?
-    echo "$code $((SECONDS - started))" >"$LOG_FOLDER/$1.result"
+    local code=0 real user system TIMEFORMAT='%0R %0U %0S'
+    {
+        time {
+            # With `&`, because `||` would switch off `set -e` inside.
+            STEP=$1 "step_$1" >"$LOG_FOLDER/$1.txt" 2>&1 </dev/null &
+            wait $! 2>>"$LOG_FOLDER/$1.txt" || code=$?
+        }
+    } 2>"$LOG_FOLDER/$1.times"
+    read -r real user system < <(tail -n 1 "$LOG_FOLDER/$1.times")
+    echo "$code $real $((user + system))" >"$LOG_FOLDER/$1.result"
 }
 
-# start_lane NICENESS STEPS NAME...: performs those of the names that are among the steps and in no
-# lane yet, one after the other, in the background.
+# start_lane NICENESS STEPS BEGUN NAME...: of the names after the first BEGUN, performs those that
+# are among the steps and in no lane yet, one after the other, in the background.
 start_lane() {
-    local niceness=$1 steps=$2 name names=()
-    for name in "${@:3}"; do
-        [[ " $steps " != *" $name "* || -n ${LANE_OF[$name]:-} ]] || names+=("$name")
+    local niceness=$1 steps=$2 index=$3 name names=()
+    shift 3
+    for name in "${@:index+1}"; do
+        index=$((index + 1))
+        [[ " $steps " == *" $name "* && -z ${LANE_OF[$name]:-} ]] || continue
+        names+=("$name")
+        UNREPORTED[$name]="[$index/$#]"
     done
     ((${#names[@]} > 0)) || return 0
     set -m
@@ -143,31 +157,43 @@ start_lane() {
     set +m
 }
 
+# run_step NAME NUMBER
 run_step() {
-    local name=$1 number=$2 code=1 seconds=0 log=$LOG_FOLDER/$1.txt
-    [[ -t 1 ]] || printf '%s %s ...\n' "$number" "${name//_/ }"
-    if [[ -n ${LANE_OF[$name]:-} ]]; then
-        STEP_PID=${LANE_OF[$name]}
-    else
-        rm -f "$LOG_FOLDER/$name.result" # It may be named twice.
-        set -m
-        (
-            set +m
-            perform_step "$name"
-        ) &
-        STEP_PID=$!
+    rm -f "$LOG_FOLDER/$1.result" # It may be named twice.
+    set -m
+    (
         set +m
-    fi
-    show_progress "$number" "${name//_/ }" "$log" "$SECONDS"
-    # A step that was killed leaves no result, and has failed.
-    [[ ! -s $LOG_FOLDER/$name.result ]] || read -r code seconds <"$LOG_FOLDER/$name.result"
-    finish_step "$name" "$number" "$code" "$seconds" "$log"
+        perform_step "$1"
+    ) &
+    STEP_PID=$!
+    set +m
+    await_step "$@"
+}
+
+# await_step NAME NUMBER: STEP_PID performs it.
+await_step() {
+    unset "UNREPORTED[$1]"
+    [[ -t 1 ]] || printf '%s %s ...\n' "$2" "${1//_/ }"
+    show_progress "$2" "${1//_/ }" "$LOG_FOLDER/$1.txt" "$SECONDS"
+    finish_step "$@"
+}
+
+# So that a failure in the background shows at once, and an interruption loses no result.
+finish_ended_steps() {
+    local name
+    for name in "${!UNREPORTED[@]}"; do
+        [[ -s $LOG_FOLDER/$name.result ]] || continue
+        [[ ! -t 1 ]] || printf '\r\e[K'
+        finish_step "$name" "${UNREPORTED[$name]}"
+        unset "UNREPORTED[$name]"
+    done
 }
 
 # On a terminal one line that is written over every second; in a log a line a minute.
 show_progress() {
     local number=$1 name=$2 log=$3 started=$4 elapsed said=0 last
     while [[ ! -s ${log%.txt}.result ]] && kill -0 "$STEP_PID" 2>/dev/null; do
+        finish_ended_steps
         elapsed=$((SECONDS - started))
         if [[ -t 1 ]]; then
             last=$(tail -c 400 "$log" 2>/dev/null | tr -d '\r\e' | sed '/^ *$/d' | tail -n 1)
@@ -184,8 +210,10 @@ show_progress() {
 }
 
 finish_step() {
-    local name=$1 number=$2 code=$3 seconds=$4 log=$5 result note=''
+    local name=$1 number=$2 log=$LOG_FOLDER/$1.txt code=1 seconds=0 processor=0 result note=''
     local passed_before=$TESTS_PASSED skipped_before=$TESTS_SKIPPED
+    # A step that was killed leaves no result, and has failed.
+    [[ ! -s ${log%.txt}.result ]] || read -r code seconds processor <"${log%.txt}.result"
     CTEST_FAILED=0
     if count_tests "$name"; then
         note=$CTEST_NOTE
@@ -202,11 +230,11 @@ finish_step() {
         result=passed
         [[ ! -f $LOG_FOLDER/$name.note ]] || note+=${note:+, }$(<"$LOG_FOLDER/$name.note")
         [[ ! -f $LOG_FOLDER/$name.inputs ]] || mv "$LOG_FOLDER/$name".{inputs,passed}
-        [[ -z $RESUME_FOLDER ]] || echo "$seconds $((TESTS_PASSED - passed_before))" \
+        [[ -z $RESUME_FOLDER ]] || echo "$seconds $processor $((TESTS_PASSED - passed_before))" \
             "$((TESTS_SKIPPED - skipped_before)) $note" >"$RESUME_FOLDER/$name"
     fi
     [[ $result == skipped || -z ${LANE_OF[$name]:-} ]] || note+="${note:+, }beside other steps"
-    STEP_ROWS+=("$name|$result|$seconds|$note")
+    STEP_ROWS+=("$name|$result|$seconds|$processor|$note")
     printf '%s %s: %s in %s%s\n' "$number" "${name//_/ }" "$(coloured "$result")" \
         "$(minutes_and_seconds "$seconds")" "${note:+ ($note)}"
     ((code == 0)) || show_failure "$name" "$log"
@@ -302,14 +330,15 @@ print_causes() {
 
 # The table, the closing line, and the exit.
 print_summary() {
-    local row name result seconds note
-    printf '\n%s%-14s %-8s %7s%s\n' "$BOLD" step result seconds "$PLAIN"
+    local row name result seconds processor note sum=0
+    printf '\n%s%-14s %-8s %7s %9s%s\n' "$BOLD" step result seconds processor "$PLAIN"
     for row in "${STEP_ROWS[@]}"; do
-        IFS='|' read -r name result seconds note <<<"$row"
-        printf '%-14s %s%*s %7s  %s\n' "${name//_/ }" "$(coloured "$result")" \
-            $((8 - ${#result})) '' "$seconds" "$note"
+        IFS='|' read -r name result seconds processor note <<<"$row"
+        sum=$((sum + processor))
+        printf '%-14s %s%*s %7s %9s  %s\n' "${name//_/ }" "$(coloured "$result")" \
+            $((8 - ${#result})) '' "$seconds" "$processor" "$note"
     done
-    printf '%-14s %-8s %7s\n\n' all '' "$SECONDS"
+    printf '%-14s %-8s %7s %9s\n\n' all '' "$SECONDS" "$sum"
     print_slowest
     print_causes
     ((TESTS_SKIPPED == 0)) || printf '%s tests were skipped\n' "$TESTS_SKIPPED"

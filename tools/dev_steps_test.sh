@@ -29,7 +29,15 @@ run_in_shell() {
         step_computing() { [[ $(nice) == 19 ]] && touch build/computed; }
         step_sharing() { step_waiting; }
         step_side() { touch build/computed; }
-        SIDE_BEGINS_WITH=sharing SIDE_STEPS="side claiming"
+        step_second() { step_waiting; }
+        # It ends only if two other lanes run, and once their results are kept.
+        step_watching() {
+            step_side
+            timeout 20 sh -c "until [ -f $RESUME_FOLDER/second -a -f $RESUME_FOLDER/noting ]
+                do sleep 0.05; done"
+        }
+        step_busy() { bash -c "ulimit -t 2; while true; do true; done" || true; }
+        SIDE_LANES=([sharing]="side claiming" [plain]=second [watching]=noting)
         WAITING_STEPS=waiting COMPUTING_STEPS="computing broken careless killed tested"
         # 20,000 tests, more than a pipe holds.
         step_tested() {
@@ -72,6 +80,12 @@ expect 1 '20000 passed, 2 failed' waiting computing broken careless tested
 expect 1 '0 passed, 2 failed' waiting computing killed tested
 expect 0 '(beside other steps)' plain sharing side
 expect 1 '20000 passed, 1 failed' sharing waiting side claiming tested
+RESUME=lanes expect 0 '[3/4] second: passed' plain watching second noting
+rows='busy +passed +[0-9]+ +[12] .*plain +passed +[0-9]+ +0 '
+[[ $(run_in_shell busy plain) =~ $rows ]] || {
+    echo 'error: the table lacks the processor time of each step'
+    exit 1
+}
 
 echo good >"$FOLDER/input"
 SKIP_UNCHANGED=1 expect 0 'pure: passed' pure

@@ -5,21 +5,25 @@
 DEFAULT_STEPS=(layers build unit web system clients simulated)
 CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan lint
     heavy year mutations)
-# All steps, in the order of `./dev test release`. The side steps mostly wait for hosts and other
-# products. They begin after the system tests, which fill the processors by themselves.
-# They also follow `site`, after which build/release/grapevine is linked again.
-RELEASE_STEPS=(layers format workflows build unit web system clients scenarios site
-    calls consul-clients grpc-clients frameworks benchmarks
-    libraries mono lint-libraries sanitizers fuzz asan
-    setup provisioning platforms install deploys containers pipeline pipeline-hosts alerts endurance
-    kubernetes other-builds upgrades unit-gcc tsan arm bare
-    seeds determinism simulated heavy year mutations lint asan-simulated year-admission)
-SIDE_STEPS='setup provisioning platforms install deploys containers pipeline pipeline-hosts'
-SIDE_STEPS+=' alerts endurance kubernetes'
-SIDE_BEGINS_WITH=calls
+# The steps of `./dev test release`. Each begins when those before it in its lane have ended, and a
+# step of the first lane also waits for those of other lanes that stand before it. So each build
+# stands before its tests, and `install` before the steps that link build/release again.
+RELEASE_STEPS=(layers format workflows build unit web system scenarios released upgrades site
+    calls consul-clients grpc-clients frameworks benchmarks libraries mono sanitizers fuzz asan
+    setup provisioning platforms install other-builds unit-gcc tsan arm bare-builds bare
+    deploys containers pipeline pipeline-hosts endurance kubernetes alerts
+    seeds determinism year mutations lint asan-simulated year-admission)
+# A release leaves these out: `libraries` contains the first two, and `seeds` the others.
+CONTAINED_STEPS=(clients lint-libraries simulated heavy)
+# These mostly wait for hosts and other products. They begin after the system tests, which fill the
+# processors by themselves, and after `site`, after which build/release/grapevine is linked again.
+SIDE_LANES['calls']='setup provisioning platforms install deploys containers pipeline'
+SIDE_LANES['calls']+=' pipeline-hosts endurance kubernetes'
+# It only waits, and begins after the steps of the first lane that judge times.
+SIDE_LANES['benchmarks']=alerts
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
-COMPUTING_STEPS+=' sanitizers lint other-builds'
+COMPUTING_STEPS+=' sanitizers lint released other-builds bare-builds'
 
 # Which tests the steps web, system, clients and simulated run: `smoke` in ./dev test, `rest` in
 # ./dev test checks, and otherwise `all`.
@@ -62,7 +66,7 @@ step_layers() {
 check_smoke_marks() {
     local file code=0
     for file in tests/system/test_*.py web/e2e/*.e2e.ts; do
-        ! grep -qE '[@.]smoke\b|^pytestmark.*scenario|^@with_each_release' "$file" || continue
+        ! grep -qE '[@.]smoke\b|^pytestmark.*(scenario|upgrades)' "$file" || continue
         say "error: $file has no smoke test: mark one, as tests/README.md describes"
         code=1
     done
@@ -288,11 +292,11 @@ step_mutations() {
 
 # Simulated years have no bad score.
 check_year() {
-    local parts
-    build dev grapevine
-    mapfile -t parts < <(parts_of_program build/dev)
+    local parts=("$PACKAGED")
+    use_program
+    [[ -n $PACKAGED ]] || mapfile -t parts < <(parts_of_program build/dev)
     skip_if_same_programs "${parts[@]}" tools/check_year.py
-    run_logged python3 -B tools/check_year.py build/dev/grapevine "$@"
+    run_logged python3 -B tools/check_year.py "$GRAPEVINE_BINARY" "$@"
 }
 step_year-admission() { check_year --admission; }
 step_year() { check_year; }
@@ -362,13 +366,18 @@ step_clients() {
 
 # All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
 step_libraries() {
-    GRAPEVINE_CLIENTS=all test_libraries
+    export GRAPEVINE_CLIENTS=all
+    check_other_go_sources
+    test_libraries
     AS_ROOT=1 run_pytest tests/libraries
 }
 step_lint-libraries() {
     GRAPEVINE_CLIENTS=all test_libraries --only-lint
-    # Without go vet, which would download and compile the clients of NATS and etcd.
-    if gofmt -d bench tests/frameworks 2>&1 | grep .; then return 1; fi
+    check_other_go_sources
+}
+# Without go vet, which would download and compile the clients of NATS and etcd.
+check_other_go_sources() {
+    if gofmt -d bench tests/frameworks 2>&1 | grep .; then exit 1; fi
 }
 step_mono() { test_libraries --no-lint csharp; }
 
@@ -499,6 +508,10 @@ step_kubernetes() {
     test_packaging recipes
 }
 
+step_bare-builds() {
+    need_root
+    JOBS=$JOBS run_pytest -s tests/packaging/test_bare.py -k test_the_commands_install_and_build
+}
 step_bare() { JOBS=$JOBS test_packaging bare; }
 
 step_provisioning() {
@@ -508,7 +521,6 @@ step_provisioning() {
 
 # A step of its own, so that a release compiles these while other steps wait for daemons.
 step_other-builds() {
-    build_earlier_releases
     build_tests_with_gcc
     build tsan
     build_for_arm
@@ -530,10 +542,13 @@ step_arm() {
     GRAPEVINE_BINARY=build/release/grapevine test_packaging arm
 }
 
+step_released() { JOBS=$JOBS run_logged tests/compatibility/build_release.sh; }
+
 step_upgrades() {
     use_program
-    build_earlier_releases
-    run_pytest -m upgrades
+    [[ -n ${GRAPEVINE_RELEASED:-} ]] || step_released
+    use_memory_for_files
+    run_pytest -n 2 -m upgrades
 }
 
 # A part of one round of ./dev soak.
@@ -550,14 +565,15 @@ step_endurance() {
     fresh_soak_round -LE simulated
 }
 
-# New seeds at the usual sizes. The largest groups and the longest runs are left to ./dev soak.
+# The tests of `simulated` and `heavy` with new seeds. The largest groups and the longest runs are
+# left to ./dev soak.
 step_seeds() {
     local seed
     build dev grapevine gv_tests
-    skip_if_same_tests build/dev simulated
+    skip_if_same_tests build/dev 'simulated|heavy'
     seed=$(first_soak_seed)
     say "GRAPEVINE_SOAK_SEED=$seed"
-    GRAPEVINE_SOAK_SEED=$seed run_ctest --test-dir build/dev -j "$JOBS" -L simulated
+    GRAPEVINE_SOAK_SEED=$seed run_ctest --test-dir build/dev -j "$JOBS" -L 'simulated|heavy'
 }
 
 step_packages() {
@@ -606,20 +622,19 @@ need_for_steps() {
             *libraries) sections+=(lint clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
             benchmarks) need_micromamba "$step" && sections+=(bench peers) ;;
-            upgrades) sections+=(released) ;;
-            other-builds) sections+=(sanitizers released site package roots arm64 armhf) ;;
+            other-builds) sections+=(sanitizers site package roots arm64 armhf) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             pipeline-hosts) sections+=(clients roots provisioning) ;;
             kubernetes) sections+=(roots kubernetes) ;;
-            bare) sections+=(roots) ;;
+            bare*) sections+=(roots) ;;
             deploys) sections+=(roots install) ;;
-            setup) sections+=(released roots install setup) ;;
+            setup) sections+=(roots install setup) ;;
             install) sections+=(site package roots install) ;;
             arm) sections+=(site package roots install arm64 armhf) ;;
         esac
     done
-    [[ $PART == smoke ]] || sections+=(checks)
+    [[ $PART == smoke || $* == build ]] || sections+=(checks)
     need_dev_packages "${sections[@]}"
     need_npm
     [[ " $* " != *" consul-clients "* ]] || need_consul_clients
@@ -661,7 +676,7 @@ test_release() {
 }
 
 check_steps() {
-    local step known=${RELEASE_STEPS[*]}
+    local step known="${RELEASE_STEPS[*]} ${CONTAINED_STEPS[*]}"
     for step in "$@"; do
         [[ " $known " == *" $step "* ]] ||
             usage_error "no test step '$step'; give only checks, release first, or some of: $known"

@@ -1,9 +1,4 @@
-"""Daemons of a release and of today in one overlay: tests/compatibility/README.md.
-
-Runs in `./dev test upgrades`, because the released programs must be built first, which
-takes long. Each test runs with every recorded release. GRAPEVINE_ONLY_RELEASE=COMMIT selects one,
-and GRAPEVINE_RELEASED can then name its program. GRAPEVINE_BINARY is the program of today.
-"""
+"""Daemons of the latest release and of today in one overlay: tests/compatibility/README.md."""
 
 import contextlib
 import functools
@@ -14,22 +9,26 @@ import signal
 import subprocess
 import tempfile
 
+import pytest
+
+import surface
 from days import check_absences
 from harness import daemons
 from harness.agents import Follower, all_see, end
 from harness.claims import check
-from harness.daemons import BINARY
+from harness.daemons import BINARY, CHECKOUT
 from harness.waiting import Failed, eventually
-from releases import RELEASE_WITHOUT_SERVICES, Member, with_each_release
+from releases import Member, released_program
 
-# It has services, but no policies, and its drains do not ask the readers.
-RELEASE_WITHOUT_READERS = "3e04c9e"
+pytestmark = [pytest.mark.upgrades, pytest.mark.timeout(1800)]  # One of them builds the release.
+
 EVENTS = 200
 
 
 @contextlib.contextmanager
-def mixture(released):
+def mixture():
     """Two members of each program, by name; the released one made the overlay and invited."""
+    released = released_program()
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-")))
         members = {}
@@ -108,17 +107,6 @@ def check_records(members, story):
     check(True, f"{story}: everybody knows all records")
 
 
-def check_services_pass_through(members):
-    """Members of the release carry services, and do not know them."""
-    members["new1"].ok("service", "register", "web", "--port", "80")
-    eventually(lambda: members["new2"].ask_overlay("GET", "/services/web").json["instances"],
-               "new2 knows the service of new1", seconds=20)
-    members["new1"].ok("service", "deregister", "web")
-    eventually(lambda: not members["new2"].ask_overlay("GET", "/services/web").json["instances"],
-               "new2 knows that it is gone", seconds=20)
-    check(True, "services pass through members of the release")
-
-
 def wait_for_instances(members: dict[str, Member], service: str, available: list[str],
                        missing: dict[str, str] | None = None) -> None:
     """Until all list the service on these hosts, and on the `missing` ones with this status."""
@@ -171,9 +159,8 @@ def check_all(members, story):
     check_records(members, story)
 
 
-@with_each_release
-def test_old_and_new_members_understand_each_other(release):
-    with mixture(release.program) as members:
+def test_old_and_new_members_understand_each_other():
+    with mixture() as members:
         check_all(members, "mixed")
         for driver, held in (("old1", [2]), ("new1", [3])):
             answer = json.loads(members[driver].ok("keys", "rotate", "--wait", "--json"))
@@ -182,10 +169,7 @@ def test_old_and_new_members_understand_each_other(release):
                 eventually(lambda of=member: of.ask_overlay("GET", "/keys").json["held"] == held,
                            f"{name} holds only the new key", seconds=20)
         check_events(members, "rotated")
-        if release.commit == RELEASE_WITHOUT_SERVICES:
-            check_services_pass_through(members)
-        else:
-            check_services(members, "web")
+        check_services(members, "web")
         answers = members["new1"].ok("query", "version", "--json").splitlines()
         check(json.loads(answers[-1])["complete"], "all answer a query", answers)
         for name, member in members.items():
@@ -193,34 +177,15 @@ def test_old_and_new_members_understand_each_other(release):
                 check(member.counters()[counter] == 0, f"{name}: no {counter}")
 
 
-def check_older_daemons_are_spared(old, new):
-    older = [("old1", "assumed"), ("old2", "assumed")]
-    eventually(lambda: older == [
-        (each["host"], each["state"]) for each in
-        json.loads(new.ok("service", "drain", "db", "--json"))["readers"]
-        if each["kind"] == "daemon"], "a drain names the older daemons, and only them", seconds=20)
-    code, _, err = old.run("service", "drain", "db")
-    check(code == 0 and "after 10 s" in err, "an older daemon gets the time it expects", err)
-    answer = new.ask_overlay("POST", "/wipes", {"part": "state", "operator": "A" * 43})
-    check(answer.status == 409 and "old1" in answer.text,
-          "a wipe that would lose the services of an older daemon is refused", answer.text)
-
-
-@with_each_release
-def test_drains_and_programs_work_across_releases(release):
-    if release.commit == RELEASE_WITHOUT_SERVICES:
-        return
-    with mixture(release.program) as members:
+def test_drains_and_programs_work_across_releases():
+    with mixture() as members:
         old, new = members["old1"], members["new1"]
         for member in (old, new):
             member.ok("service", "register", "db", "--port", "80")
         wait_for_instances(members, "db", ["old1", "new1"])
-        if release.commit == RELEASE_WITHOUT_READERS:
-            check_older_daemons_are_spared(old, new)
-        else:
-            for member in (old, new):
-                member.ok("service", "drain", "db")
-        for member, program in ((old, BINARY), (new, release.program)):
+        for member in (old, new):
+            member.ok("service", "drain", "db")
+        for member, program in ((old, BINARY), (new, released_program())):
             with subprocess.Popen(
                     [program, "service", "run", "web", "--port", "81", "--", "sleep", "600"],
                     env=daemons.environment(GRAPEVINE_URL=f"unix:{member.state}/api.sock"),
@@ -234,40 +199,25 @@ def test_drains_and_programs_work_across_releases(release):
                   f"{member.name}: `service run` of the other release registers, stops and removes")
 
 
-@with_each_release
-def test_policies_and_external_services_leave_a_release_its_lists(release):
-    if release.commit != RELEASE_WITHOUT_READERS:
-        return
-    with mixture(release.program) as members:
-        olds, news = ({name: members[name] for name in (f"{age}1", f"{age}2")}
-                      for age in ("old", "new"))
+def test_the_release_answers_the_pings_of_a_reader():
+    with mixture() as members:
         reader = members["new1"]
-        members["old1"].ok("service", "register", "web", "--port", "80", "--tag", "primary")
-        for member in news.values():
-            member.ok("service", "register", "web", "--port", "80", "--tag", "standby",
-                      "--policy", "tag:primary,tag:standby")
-            member.ok("service", "register", "db", "--port", "81", "--address", "127.0.0.1",
-                      "--external")
-        wait_for_instances(olds, "web", ["old1", "new1", "new2"])
-        wait_for_instances(olds, "db", ["new1", "new2"])
-        check(True, "the release lists all instances, and an external one for each checker")
-        eventually(lambda: len(reader.ask_overlay("GET", "/services/db").json["instances"]) == 1,
-                   "today's program lists it once", seconds=20)
-        wait_for_instances(news, "web", ["old1"], {"new1": "passing", "new2": "passing"})
+        members["old1"].ok("service", "register", "web", "--port", "80")
+        wait_for_instances(members, "web", ["old1"])
         # A host is silent after 15 pings without an answer, and 8 to a witness.
-        eventually(lambda: reader.counters()["path_watch_pings_total"] > 30, "it pings", seconds=40)
+        eventually(lambda: reader.ports("web") and reader.counters()["path_watch_pings_total"] > 30,
+                   "it pings", seconds=40)
         check(reader.metrics()["grapevine_paths_silent"] == 0, "the release answers these pings")
 
 
-@with_each_release
-def test_each_notices_the_death_of_the_other(release):
+def test_each_notices_the_death_of_the_other():
     def wait_for_death(members, victim):
         for name, member in members.items():
             if name != victim:
                 eventually(lambda of=member: of.status_of(victim) == "dead",
                            f"{name} notices that {victim} is dead", seconds=20)
 
-    with mixture(release.program) as members:
+    with mixture() as members:
         for victim in ("old2", "new2"):
             members[victim].kill()
             wait_for_death(members, victim)
@@ -283,64 +233,96 @@ def test_each_notices_the_death_of_the_other(release):
             check(True, f"{victim} is silent, held dead by all, and comes back")
 
 
-@with_each_release
-def test_an_upgrade_in_place_and_the_way_back(release):
-    with mixture(release.program) as members:
-        old, released = members["old1"], members["old1"].program
+def go_back(member):
+    """As docs/guide/upgrading.md#the-way-back says."""
+    for name in ("state.db-wal", "state.db-shm"):
+        (member.state / name).unlink(missing_ok=True)
+    (member.state / "state.db.before-2").rename(member.state / "state.db")
+    member.program = released_program()
+
+
+def test_an_upgrade_in_place_and_the_way_back():
+    def upgrade(member):
+        member.program = BINARY
+
+    with mixture() as members:
+        old = members["old1"]
         identity = old.view()["id"]
         old.ok("state", "put", "kept", "through all of it")
         old.ok("record", "set", "kept", "too")
-        has_services = release.commit != RELEASE_WITHOUT_SERVICES
-        if has_services:
-            old.ok("service", "register", "kept", "--port", "80")
-            old.ok("service", "register", "drained", "--port", "81")
-            old.ok("service", "drain", "drained")
+        old.ok("service", "register", "kept", "--port", "80")
+        old.ok("service", "register", "drained", "--port", "81")
+        old.ok("service", "drain", "drained")
         # Nobody invited it, so it finds the others by what it has stored of them, every 10 s.
         eventually(lambda: old.ask("GET", "/v1/info").json["uptime_ms"] > 12_000, "12 s of age",
                    seconds=20)
-        for program, story in ((BINARY, "upgraded"), (released, "returned"), (BINARY, "again")):
+        stories = []
+        for change, story in ((upgrade, "upgraded"), (go_back, "returned"), (upgrade, "again")):
+            stories.append(story)
+            old.ok("state", "put", f"before-{story}", "its own")
             # Written while it is away, and deleted again: it must hear of both.
             members["new1"].ok("state", "put", "short", story)
-            eventually(lambda: old.entry("short"), "it has the key that will be deleted",
-                       seconds=20)
+            eventually(lambda: old.entry("short") and members["new1"].entry(f"before-{story}"),
+                       "both have the key of the other", seconds=20)
             check(old.stop() == 0, "it stops cleanly")
             members["new1"].ok("state", "delete", "short")
             members["old2"].ok("state", "put", "missed", story)
-            old.program = program
+            change(old)
             old.start()
             all_see(members)
             check(old.view()["id"] == identity, f"{story}: it is the same member")
+            eventually(lambda: old.value("missed") == story and old.entry("short") is None and
+                       all(old.entry(f"before-{each}") for each in stories),
+                       "what happened meanwhile is known", seconds=20)
             check(old.entry("kept")["value"] == "through all of it", f"{story}: with its map")
             check(old.ok("record", "get", "kept").strip() == "too", f"{story}: and its record")
-            eventually(lambda: (old.entry("missed") or {}).get("value") == story and
-                       old.entry("short") is None, "what happened meanwhile is known", seconds=20)
             check_all(members, story)
-            if has_services:
-                old.ok("service", "results", "kept")
-                wait_for_instances(members, "kept", ["old1"])
-                wait_for_instances(members, "drained", [], {"old1": "maintenance"})
-                check(True, f"{story}: all list its services as before")
+            old.ok("service", "results", "kept")
+            wait_for_instances(members, "kept", ["old1"])
+            wait_for_instances(members, "drained", [], {"old1": "maintenance"})
+            check(True, f"{story}: all list its services as before")
 
 
-@with_each_release
-def test_late_and_absent_hosts_of_a_release_erase_nothing(release):
-    check_absences(release.program)
+def test_late_and_absent_hosts_of_the_release_erase_nothing():
+    check_absences(released_program())
 
 
-@with_each_release
-def test_the_way_back_needs_no_other_member(release):
-    released = release.program
-    for programs in ((released, BINARY, released, BINARY), (BINARY, released, BINARY)):
-        with contextlib.ExitStack() as stack:
-            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))
-            member = Member(None, "alone", folder, "--overlay", "demo")
-            stack.callback(end, member)
-            dump = ""
-            for number, member.program in enumerate(programs):
-                check(member.start().ok("state", "dump") == dump, f"{member.program} finds all")
-                member.ok("state", "put", f"wide{number}", "w" * 1100)
-                member.ok("state", "put", "changed", "c" * (number + 1))
-                member.ok("state", "count", "starts")
-                member.ok("state", "set-add", "numbers", number)
-                dump = member.ok("state", "dump")
-                member.kill()
+def test_the_release_refuses_a_migrated_folder_and_opens_the_copy():
+    """Both daemons are killed, so each leaves its last writes in SQLite's log."""
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))
+        member = Member(released_program(), "alone", folder, "--overlay", "demo")
+        stack.callback(end, member)
+
+        def write(value):
+            member.ok("state", "put", f"wide-{value}", "w" * 1100)
+            member.ok("state", "put", "changed", value)
+            member.ok("state", "count", "starts")
+            member.ok("state", "set-add", "values", value)
+            return member.ok("state", "dump")
+
+        member.start()
+        before = write("before")
+        member.kill()
+        member.program = BINARY
+        check(member.start().ok("state", "dump") == before, "the upgrade finds all")
+        after = write("after")
+        member.kill()
+
+        member.program = released_program()
+        with pytest.raises(Failed, match="was written by a newer version"):
+            member.start()
+        member.program = BINARY
+        check(member.start().ok("state", "dump") == after, "the refusal has changed nothing")
+        member.kill()
+
+        go_back(member)
+        check(member.start().ok("state", "dump") == before, "the copy has the data of before")
+
+
+def test_the_library_of_the_release_is_served(tmp_path):
+    """Daemons are upgraded before libraries. The release's own suite judges its Python library."""
+    archive = subprocess.check_output(["git", "archive", surface.release()["commit"]], cwd=CHECKOUT)
+    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
+    subprocess.run([tmp_path / "clients/conformance/run.py", "python", "--only", "events", "state",
+                    "followed_keys", "services", "calls", "queries"], check=True)

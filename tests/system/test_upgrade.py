@@ -1,7 +1,4 @@
-"""Five daemons under events are upgraded one by one, enforce admission, and are taken back.
-
-It starts from each release in turn; test_mixture.py says how to select one.
-"""
+"""Five daemons of the latest release are upgraded one by one, under events and writes."""
 
 import concurrent.futures
 import contextlib
@@ -16,40 +13,55 @@ from harness.agents import KEY, Follower, all_see, end
 from harness.claims import check
 from harness.daemons import BINARY, free_port, run
 from harness.waiting import eventually
-from releases import RELEASE_WITHOUT_SERVICES, Member, Release, with_each_release
+from releases import Member, released_program
 
-pytestmark = pytest.mark.alone
+# It may be the test that builds the release.
+pytestmark = [pytest.mark.upgrades, pytest.mark.alone, pytest.mark.timeout(1800)]
 
-RELEASES_WITHOUT_ADMISSION = ("eab10b4", "3e04c9e", "8ca5e595")
-# Right after its start, its HTTP API lists only the instances of the hosts that it has met.
-RELEASE_WITH_EARLY_LISTS = "3e04c9e"
+HOSTS = 5
+EVENTS_PER_WRITE = 5
 
 
 class Application:
-    """It publishes and subscribes through one daemon."""
+    """It publishes, subscribes and writes through one daemon."""
 
-    def __init__(self, member: Member, release: Release) -> None:
-        self.member, self.release = member, release
+    def __init__(self, member: Member) -> None:
+        self.member = member
         self.followers: list[Follower] = []
         self.accepted: list[str] = []
+        self.written: set[str] = set()
         self.is_up = threading.Lock()  # Held during a restart.
 
     def start(self) -> None:
         self.member.start()
         self.followers.append(Follower(self.member, "from=oldest&members=1"))
 
-    def publish_until(self, is_over: threading.Event, instances: int) -> None:
+    def work_until(self, is_over: threading.Event) -> None:
         while not is_over.wait(0.03):
             payload = f"{self.member.name} {len(self.accepted)}"
             with self.is_up:
                 answer = self.member.publish("load", payload)
-                if instances:
-                    listed = self.member.ask_overlay("GET", "/services/web")
-                    assert len(listed.json.get("instances", [])) == instances, (
-                        f"the list of {self.member.name} has a gap; it runs {self.member.program}: "
-                        f"{listed.text}")
+                listed = self.member.ask_overlay("GET", "/services/web")
+                assert len(listed.json.get("instances", [])) == HOSTS, (
+                    f"the list of {self.member.name} has a gap; it runs {self.member.program}: "
+                    f"{listed.text}")
+                if len(self.accepted) % EVENTS_PER_WRITE == 0:
+                    self.write(f"load-{self.member.name}-{len(self.accepted)}")
             assert answer.status == 202, answer.text
             self.accepted.append(payload)
+
+    def write(self, key: str) -> None:
+        for name, body in ((key, {"value": "kept"}), ("writes", {"add": 1})):
+            answer = self.member.ask_overlay("PUT", f"/state/{name}", body)
+            assert answer.status == 200, answer.text
+        self.written.add(key)
+
+    def stored(self) -> set[str]:
+        keys: list[str] = []
+        while page := self.member.get(
+                f"/state?prefix=load-&after={keys[-1] if keys else ''}")["entries"]:
+            keys += [entry["key"] for entry in page]
+        return set(keys)
 
     def count_instances(self) -> int:
         return len(self.member.ask_overlay("GET", "/services/web").json.get("instances", []))
@@ -58,14 +70,11 @@ class Application:
         enough = len(self.accepted) + 40
         eventually(lambda: len(self.accepted) > enough, "it publishes again", seconds=30)
 
-    def change_to(self, program: str) -> None:
+    def restart_with_todays_program(self) -> None:
         with self.is_up:
             self.member.stop()
-            self.member.program = program
+            self.member.program = BINARY
             self.start()
-            if self.release == (RELEASE_WITH_EARLY_LISTS, program):
-                eventually(lambda: self.count_instances() == 5, "it lists all instances",
-                           seconds=30)
 
     def received(self) -> set[str]:
         return {payload for follower in self.followers for payload in follower.payloads()}
@@ -78,17 +87,16 @@ class Application:
                 f"{sorted(self.received() - accepted)[:100]} too. Its streams: {streams}")
 
 
-def change_each(hosts: list[Application], program: str, first_step: int) -> None:
+def upgrade_each(hosts: list[Application]) -> None:
     members = {host.member.name: host.member for host in hosts}
-    for step, host in enumerate(hosts, first_step):
+    for step, host in enumerate(hosts):
         member, identity = host.member, host.member.view()["id"]
         member.ok("state", "put", f"step-{step}", "kept")
-        member.ok("state", "count", "steps", "1")
         member.ok("record", "set", "step", step)
-        host.change_to(program)
+        host.restart_with_todays_program()
         check(member.view()["id"] == identity and member.entry(f"step-{step}") and
               member.ok("record", "get", "step").strip() == str(step),
-              f"{member.name} runs {program}, with its identity, map and record")
+              f"{member.name} is upgraded, with its identity, map and record")
         all_see(members)
         host.await_traffic()
 
@@ -101,14 +109,12 @@ def switch_admission(hosts: list[Application], key: Path) -> None:
         first.ok("admission", mode, "--operator-key", key)
         eventually(lambda: all(f"mode: {mode}" in each.member.ok("admission") for each in hosts),
                    f"all have the mode {mode}", seconds=30)
-        host.change_to(BINARY)
+        host.restart_with_todays_program()
         host.await_traffic()
 
 
-@with_each_release
-def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> None:
-    released = release.program
-    addresses = [f"127.0.0.1:{free_port()}" for _ in range(5)]
+def test_five_hosts_are_upgraded_one_by_one_and_lose_nothing() -> None:
+    addresses = [f"127.0.0.1:{free_port()}" for _ in range(HOSTS)]
     with contextlib.ExitStack() as stack:
         hosts = []
         web = stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=4096))
@@ -116,63 +122,39 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
         operator = run("operator", "new", "--out", key)[1].strip()
         for number, address in enumerate(addresses):
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-")))
-            member = Member(released, f"d{number}", folder)
+            member = Member(released_program(), f"d{number}", folder)
             member.arguments = ["--name", member.name, "--overlay", "demo", "--key", KEY,
                                 "--bind", address, "--seed", addresses[0], "--seed", addresses[1],
                                 f"--operator={operator}"]
             stack.callback(end, member)
-            hosts.append(Application(member, release))
+            hosts.append(Application(member))
             hosts[-1].start()
         all_see({host.member.name: host.member for host in hosts})
-        serving = [] if release.commit == RELEASE_WITHOUT_SERVICES else hosts
-        for host in serving:
+        for host in hosts:
             host.member.ask_overlay("PUT", "/services/web", {"port": web.getsockname()[1]})
-        eventually(lambda: all(host.count_instances() == 5 for host in serving), "all list web",
+        eventually(lambda: all(host.count_instances() == HOSTS for host in hosts), "all list web",
                    seconds=30)
         is_over = threading.Event()
         with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
-            publishers = [pool.submit(host.publish_until, is_over, len(serving)) for host in hosts]
+            publishers = [pool.submit(host.work_until, is_over) for host in hosts]
             try:
-                change_each(hosts, BINARY, 0)
+                upgrade_each(hosts)
                 switch_admission(hosts, key)
-                change_each(hosts, released, len(hosts))
             finally:
                 is_over.set()
                 for publisher in publishers:
                     publisher.result()
         accepted = {payload for host in hosts for payload in host.accepted}
+        written = {key for host in hosts for key in host.written}
         for host in hosts:
             name, entry = host.member.name, host.member.entry
             eventually(lambda: host.received() == accepted,
                        lambda: host.explain_difference(accepted))
-            eventually(lambda: entry("steps")["count"] == 10 and
-                       all(entry(f"step-{step}") for step in range(10)), "the map is whole",
-                       seconds=30)
+            eventually(lambda: host.stored() == written,
+                       lambda: f"{name} lacks {sorted(written - host.stored())[:100]}")
+            eventually(lambda: entry("writes")["count"] == len(written) and
+                       all(entry(f"step-{step}") for step in range(HOSTS)),
+                       f"{name} has counted all {len(written)} writes", seconds=30)
             kinds = {item.get("kind", item["type"]) for one in host.followers for item in one.items}
             check("left" in kinds and not kinds & {"died", "gap"},
                   f"{name} has all {len(accepted)} events, and reported no death and no gap", kinds)
-
-
-@with_each_release
-def test_a_seed_lists_the_old_daemon_that_it_refuses(release: Release) -> None:
-    if release.commit not in RELEASES_WITHOUT_ADMISSION:
-        return
-    address = f"127.0.0.1:{free_port()}"
-    with contextlib.ExitStack() as stack:
-        seed, old = (
-            Member(program, name,
-                   Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))))
-            for program, name in ((BINARY, "seed"), (release.program, "old")))
-        key = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))) / "key"
-        operator = run("operator", "new", "--out", key)[1].strip()
-        for member, bind in ((seed, address), (old, "127.0.0.1:0")):
-            member.arguments = ["--name", member.name, "--overlay", "demo", "--key", KEY,
-                                "--bind", bind, "--seed", address, f"--operator={operator}"]
-            stack.callback(end, member)
-        seed.start()
-        seed.ok("admit", "*", "--operator-key", key)
-        seed.ok("admission", "enforce", "--operator-key", key)
-        old.start()
-        eventually(lambda: "older than 0.4.0" in seed.ok("admission"), "the seed says why",
-                   seconds=30)
-        check(seed.status_of("old") is None, "the old daemon is no member")
