@@ -16,7 +16,9 @@ from harness.daemons import CHECKOUT, end_with_parent
 from harness.waiting import PATIENCE, Failed
 
 AGES = ("current", "oldest")
-PREVIOUS_RELEASE = "22373ca7"  # Its adapters meet today's during a deploy.
+# Its adapters meet today's during a deploy.
+PREVIOUS_RELEASE = json.loads(
+    (CHECKOUT / "tests/compatibility/interfaces/release.json").read_text())["commit"]
 _HERE = Path(__file__).resolve().parent
 _LIBRARIES = {"node": "typescript", "python": "python", "go": "go", "java": "java"}
 
