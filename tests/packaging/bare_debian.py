@@ -85,8 +85,9 @@ class BareDebian:
     def run(self, script: str) -> None:
         """Runs the script in a login shell of the user. Raises if it fails."""
         passed = _passed_variables()
+        # In a session of its own, Linux would give it a full share of the processors at any `nice`.
         self._enter(passed, "runuser", "--login", f"--whitelist-environment={','.join(passed)}",
-                    "--command", script, USER)
+                    "--session-command", script, USER)
 
     def _enter(self, variables: dict[str, str], *command: str) -> None:
         subprocess.run(
