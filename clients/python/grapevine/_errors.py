@@ -8,6 +8,8 @@ log = logging.getLogger("grapevine")
 class Error(Exception):
     """Base of the errors of this library."""
 
+    _has_ended_a_call = False  # Then it is no reason to repeat another call.
+
 
 class Refused(Error):
     """The daemon has refused a request, which has changed nothing."""
@@ -30,7 +32,7 @@ class Unavailable(Error):
 
 
 class UnknownOutcome(Unavailable):
-    """The daemon has answered with 504: it does not know whether the request had its effect."""
+    """The response is 504, or unreadable. No request is repeated after it."""
 
     def __init__(self, message: str, was_sent: bool = True) -> None:
         super().__init__(message, was_sent)

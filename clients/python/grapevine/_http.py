@@ -1,5 +1,6 @@
 """Requests to the daemon, and the rules for repeating them."""
 
+import abc
 import contextlib
 import functools
 import http.client
@@ -14,19 +15,19 @@ from collections.abc import Callable, Iterator
 from http.client import HTTPResponse
 from typing import Any, TypeVar
 
-from . import _wire
 from ._batch import Batch
 from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable, UnknownOutcome
 from ._fork import check_for_fork, private_socket
 from ._port_owner import check_port_owner
 from ._waiting import TO_THREAD, Deadline, Signal, Steps, run_blocking
+from ._wire import Response, ResponseReader, Unreadable, format_request
 
 _T = TypeVar("_T")
 _IDLE_CONNECTIONS_MAX = 8
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
 _ANSWER_SECONDS = 0.1  # A repetition with less time would only make its outcome unknown.
-_FIRST_READ_BYTES_MAX = 1 << 16  # http.client reads a longer response.
+_READ_BYTES = 1 << 16  # The daemon writes as much at once.
 _BUSY = (429, 503)
 _NETWORK_ERRORS = (OSError, ValueError, http.client.HTTPException)
 
@@ -84,39 +85,111 @@ def _content_type(body: bytes | None) -> str:
     return "application/octet-stream" if isinstance(body, Batch) else "application/json"
 
 
-def _refusal(method: str, path: str, status: int, content_type: str, content: bytes) -> Refused:
-    is_problem = "problem+json" in content_type
-    problem = json.loads(content) if is_problem else {"detail": f"HTTP {status}"}
+def _refusal(method: str, path: str, response: Response) -> Refused | UnknownOutcome:
+    status = response.status
+    is_problem = "problem+json" in response.content_type and method != "HEAD"
+    problem = json.loads(response.body) if is_problem else {"detail": f"HTTP {status}"}
     refused = Refused(status, *(problem.get(key, "") for key in ("detail", "cure", "field")))
     if status == 504:
-        raise UnknownOutcome(f"the outcome of {method} {path} is unknown: {refused}")
+        return UnknownOutcome(f"the outcome of {method} {path} is unknown: {refused}")
+    if status == 429 and response.retry_after.isdecimal():
+        refused.retry_after = float(response.retry_after)
     return refused
 
 
-def _checked(method: str, path: str, response: HTTPResponse) -> HTTPResponse:
-    # http.client takes the end of the connection for the end of the header.
-    if response.length is None and not response.chunked:
-        response.close()
-        raise http.client.HTTPException("the answer is incomplete")
-    if response.status < 300:
-        return response
-    content_type = response.headers.get("Content-Type", "")
-    refused = _refusal(method, path, response.status, content_type, response.read())
-    if response.status == 429 and response.headers.get("Retry-After", "").isdigit():
-        refused.retry_after = float(response.headers["Retry-After"])
-    raise refused
+def _content(method: str, path: str, response: Response) -> Any:
+    if response.status >= 300:
+        raise _refusal(method, path, response)
+    text = response.body.decode()
+    is_json = "json" in response.content_type and method != "HEAD"
+    return json.loads(text) if is_json else text or None
 
 
-class _Connection:
+def _read_whole(response: HTTPResponse) -> Response:
+    kind, retry_after = (response.headers.get(name, "") for name in ("Content-Type", "Retry-After"))
+    return Response(response.status, kind, retry_after, not response.will_close, response.read())
+
+
+def _unreachable(endpoint: Endpoint, failure: Exception) -> Unavailable:
+    return Unavailable(f"cannot reach the daemon at {endpoint.url}: {failure}")
+
+
+def _not_sent(method: str, path: str, failure: OSError) -> Unavailable:
+    """The daemon acts only on a whole request."""
+    return Unavailable(f"cannot send {method} {path}: {failure}")
+
+
+def _socket_path(endpoint: Endpoint) -> str:
+    """Empty for TCP and TLS."""
+    return endpoint.url.removeprefix("unix:") if endpoint.url.startswith("unix:") else ""
+
+
+class _Connection(abc.ABC):
+    def __init__(self, endpoint: Endpoint, connected: socket.socket) -> None:
+        self.endpoint, self.socket = endpoint, connected
+        self.used_at = time.monotonic()
+        self._poller = select.poll()
+        self._poller.register(connected, select.POLLIN)
+
+    def is_usable(self) -> bool:
+        if time.monotonic() - self.used_at > _IDLE_SECONDS_MAX:
+            return False
+        # Nothing arrives on an idle connection but its end.
+        return not self._poller.poll(0)
+
+    def close(self) -> None:
+        self.socket.close()
+
+    @abc.abstractmethod
+    def exchange(
+        self, method: str, path: str, body: bytes | None, deadline: Deadline
+    ) -> Steps[Response]:
+        """Returns only when it has read the whole response, whatever its status."""
+
+
+class _UnixConnection(_Connection):
+    """For plain calls on the Unix socket."""
+
+    def __init__(self, endpoint: Endpoint, deadline: Deadline) -> None:
+        try:
+            super().__init__(endpoint, _connect(socket.AF_UNIX, _socket_path(endpoint), deadline))
+        except _NETWORK_ERRORS as failure:
+            raise _unreachable(endpoint, failure) from failure
+
+    def exchange(
+        self, method: str, path: str, body: bytes | None, deadline: Deadline
+    ) -> Steps[Response]:
+        request = format_request(method, path, _content_type(body), self.endpoint.token, body)
+        if self.socket.gettimeout():  # Saves a task the system call.
+            self.socket.setblocking(False)
+        try:
+            if (sent := self.socket.send(request)) < len(request):
+                yield TO_THREAD
+                _limit(self.socket, deadline)
+                self.socket.sendall(request[sent:])
+        except ConnectionError as failure:
+            raise _not_sent(method, path, failure) from failure
+        reader = ResponseReader(method)
+        while True:
+            if not (yield self.socket.fileno()):  # A thread waits in `recv`.
+                self.socket.settimeout(deadline.left())
+            try:  # What has arrived counts after the deadline too: a busy loop can be late.
+                if response := reader.feed(self.socket.recv(_READ_BYTES)):
+                    return response
+            except BlockingIOError:
+                if not deadline.left():
+                    raise TimeoutError("timed out") from None
+
+
+class _StandardConnection(_Connection):
+    """For streams, and for TCP and TLS, where a proxy may stand between."""
+
     def __init__(self, endpoint: Endpoint, ca: str, deadline: Deadline) -> None:
-        self.endpoint = endpoint
-        self._used_at = time.monotonic()
-        url = urllib.parse.urlsplit(endpoint.url)
-        self._prefix = "" if url.scheme == "unix" else url.path
+        url, path = urllib.parse.urlsplit(endpoint.url), _socket_path(endpoint)
+        self._prefix = "" if path else url.path
         self.http = http.client.HTTPConnection("localhost")
         try:
-            if url.scheme == "unix":
-                path = endpoint.url.removeprefix("unix:")
+            if path:
                 self.http.sock = _connect(socket.AF_UNIX, path, deadline)
             elif url.scheme == "https":
                 trust = ssl.create_default_context(cafile=ca or None)
@@ -136,90 +209,41 @@ class _Connection:
             else:
                 self.http = http.client.HTTPConnection(url.netloc)
                 self.http.sock = _connect_tcp(self.http.host, self.http.port, deadline)
-            if url.scheme != "unix" and endpoint.daemon_user is not None:
+            if not path and endpoint.daemon_user is not None:
                 check_port_owner(self.http.sock, endpoint.daemon_user)
         except _NETWORK_ERRORS as failure:
             self.http.close()
-            raise Unavailable(f"cannot reach the daemon at {endpoint.url}: {failure}") from failure
-        self.socket: socket.socket = self.http.sock
-        # The shortcut is `_wire`. Over TCP there may be a proxy, so http.client does all the work.
-        self.has_shortcut = url.scheme == "unix" and not _wire.is_http_client_patched()
+            raise _unreachable(endpoint, failure) from failure
+        super().__init__(endpoint, self.http.sock)
 
-    def is_usable(self) -> bool:
-        if self.http.sock is None or time.monotonic() - self._used_at > _IDLE_SECONDS_MAX:
-            return False
-        # Nothing arrives on an idle connection but its end.
-        poller = select.poll()
-        poller.register(self.socket, select.POLLIN)
-        return not poller.poll(0)
+    def close(self) -> None:
+        self.http.close()
 
     def send(self, method: str, path: str, body: bytes | None, deadline: Deadline) -> HTTPResponse:
         headers = {"Accept": "application/json", "Content-Type": _content_type(body)}
         if self.endpoint.token:
             headers["Authorization"] = f"Bearer {self.endpoint.token}"
-        self._used_at = time.monotonic()
         _limit(self.socket, deadline)
         try:
             self.http.request(method, self._prefix + path, body, headers)
         except (ConnectionError, ssl.SSLError) as failure:
-            raise self._not_sent(method, path, failure) from failure
+            raise _not_sent(method, path, failure) from failure
         _limit(self.socket, deadline)
-        return _checked(method, path, self.http.getresponse())
+        response = self.http.getresponse()
+        # http.client takes the end of the connection for the end of the header.
+        if response.length is None and not response.chunked:
+            response.close()
+            raise http.client.HTTPException("the answer is incomplete")
+        return response
 
     def exchange(
         self, method: str, path: str, body: bytes | None, deadline: Deadline
-    ) -> Steps[tuple[str, bytes]]:
-        """Returns the content type and the body of the response."""
-        kind, token = _content_type(body), self.endpoint.token
-        request = self.has_shortcut and _wire.format_request(method, path, kind, token, body)
-        if not request:
-            yield TO_THREAD
-            response = self.send(method, path, body, deadline)
-            if response.length != 0 and not response.will_close:
-                _limit(self.socket, deadline)
-            return response.headers.get("Content-Type", ""), response.read()
-        self._used_at = time.monotonic()
-        self.socket.setblocking(False)
-        try:
-            if (sent := self.socket.send(request)) < len(request):
-                yield TO_THREAD
-                _limit(self.socket, deadline)
-                self.socket.sendall(request[sent:])
-        except ConnectionError as failure:
-            raise self._not_sent(method, path, failure) from failure
-        data = yield from self._first_bytes(deadline)
-        if usual := _wire.parse_usual_response(data):
-            if usual[0] >= 300:
-                raise _refusal(method, path, *usual)
-            return usual[1:]
+    ) -> Steps[Response]:
         yield TO_THREAD
-        response = _wire.resume_response(data, lambda size: self._receive(size, deadline))
-        try:
-            return response.headers.get("Content-Type", ""), _checked(method, path, response).read()
-        finally:
-            if response.will_close:
-                self.http.close()
-
-    def _not_sent(self, method: str, path: str, failure: OSError) -> Unavailable:
-        self.http.close()  # The daemon acts only on a whole request.
-        return Unavailable(f"cannot send {method} {path}: {failure}")
-
-    def _first_bytes(self, deadline: Deadline) -> Steps[bytes]:
-        while (yield self.socket.fileno()):
-            try:  # A busy loop can resume its task after the deadline, with the response waiting.
-                return self.socket.recv(_FIRST_READ_BYTES_MAX)
-            except BlockingIOError:
-                if not deadline.left():
-                    break
-        return self._receive(_FIRST_READ_BYTES_MAX, deadline)
-
-    def _receive(self, size: int, deadline: Deadline) -> bytes:
-        if not deadline.left():  # What has arrived in time still counts.
-            self.socket.setblocking(False)
-            with contextlib.suppress(BlockingIOError):
-                return self.socket.recv(size)
-        _limit(self.socket, deadline)
-        return self.socket.recv(size)
+        response = self.send(method, path, body, deadline)
+        if response.status < 300 and response.length != 0 and not response.will_close:
+            _limit(self.socket, deadline)
+        return _read_whole(response)
 
 
 class Http:
@@ -228,9 +252,8 @@ class Http:
         self.is_closed = False
         self._closing = Signal(threading.RLock())
         self.settings = settings
-        self._overlay = settings.overlay
+        self._overlay = escape(settings.overlay)  # As it stands in a path.
         self._endpoint: Endpoint | None = None
-        self._has_shortcut = False  # Whether the newest connection has it.
         # The list has no lock, because a signal handler may publish while its thread would hold it.
         self._idle: list[_Connection] = []
 
@@ -282,7 +305,7 @@ class Http:
         statuses: tuple[int, ...],
     ) -> Steps[_T]:
         """Repeats a request until the deadline, while that cannot repeat its effect."""
-        if not (self._idle and self._has_shortcut):
+        if not (self._idle and (endpoint := self._endpoint) and _socket_path(endpoint)):
             yield TO_THREAD  # A task may wait long for one, and must hold no connection meanwhile.
         has_new_token, next_pauses = False, pauses()
         while True:
@@ -290,18 +313,21 @@ class Http:
             self.check_open()
             try:
                 return (yield from attempt())
-            except Refused as refused:
-                pause = max(pause, refused.retry_after)
-                if refused.status == 401 and not has_new_token:
-                    has_new_token = True
-                    self.reset()
-                elif refused.status not in statuses or _is_too_late(pause, deadline):
+            except (Refused, Unavailable) as error:
+                # The call of a signal handler can fail in the middle of this one.
+                if error._has_ended_a_call or isinstance(error, UnknownOutcome):
                     raise
-            except UnknownOutcome:
-                raise
-            except Unavailable as failure:
-                self.reset()
-                if (failure.was_sent and method != "GET") or _is_too_late(pause, deadline):
+                if isinstance(error, Unavailable):
+                    self.reset()
+                    is_final = (error.was_sent and method != "GET") or _is_too_late(pause, deadline)
+                elif error.status == 401 and not has_new_token:
+                    has_new_token, is_final = True, False
+                    self.reset()
+                else:
+                    pause = max(pause, error.retry_after)
+                    is_final = error.status not in statuses or _is_too_late(pause, deadline)
+                if is_final:
+                    error._has_ended_a_call = True
                     raise
             yield TO_THREAD
             self.pause(deadline.at_most(pause))
@@ -315,37 +341,54 @@ class Http:
             yield TO_THREAD
         connection = idle or self._take(deadline)
         try:
-            with deadline.interrupting(lambda: cut(connection.socket)):
-                content_type, data = yield from connection.exchange(method, path, content, deadline)
-            answer = json.loads(data.decode()) if "json" in content_type else data.decode() or None
-        except (Refused, UnknownOutcome):
-            self._keep(connection, deadline)
-            raise
+            response = yield from self._exchange(connection, method, path, content, deadline)
+            return _content(method, path, response)
+        except Unreadable as failure:
+            message = f"cannot read the response to {method} {path}: {failure}"
+            raise UnknownOutcome(message) from failure
         except _NETWORK_ERRORS as failure:
-            connection.http.close()
             raise Unavailable(f"no answer to {method} {path}: {failure}", True) from failure
-        except GeneratorExit:  # The task was cancelled.
-            connection.http.close()
+
+    def _exchange(
+        self, connection: _Connection, method: str, path: str, body: bytes | None, until: Deadline
+    ) -> Steps[Response]:
+        """Only a whole response makes a connection idle. No type of exception can prove one,
+        because a signal handler can raise any, and the next call would get this call's response.
+        """
+        connection.used_at = time.monotonic()
+        try:
+            with until.interrupting(lambda: cut(connection.socket)):
+                response = yield from connection.exchange(method, path, body, until)
+        except BaseException:
+            connection.close()
             raise
-        self._keep(connection, deadline)
-        return answer
+        # After a cancellation, another thread may be about to cut it.
+        if response.keeps_connection and not until.cancellation.is_set:
+            self._keep(connection)
+        else:
+            connection.close()
+        return response
 
     def open_session(self, deadline: Deadline) -> tuple[socket.socket, HTTPResponse]:
         self.reset()
         path = self._absolute("sessions", deadline)
-        connection = self._take(deadline)
+        _check_start(deadline)
+        connection = _StandardConnection(self._find(), self.settings.ca, deadline)
         try:
             with deadline.interrupting(lambda: cut(connection.socket)):
-                return connection.socket, connection.send("POST", path, None, deadline)
+                response = connection.send("POST", path, None, deadline)
+                if response.status >= 300:
+                    raise _refusal("POST", path, _read_whole(response))
+                return connection.socket, response
         except BaseException:
-            connection.http.close()
+            connection.close()
             raise
 
     def reset(self) -> None:
         """The next request looks for the daemon and the token again."""
         self._endpoint = None
         while connection := self._pop_idle():
-            connection.http.close()
+            connection.close()
 
     def reset_after_fork(self) -> None:
         self._closing = Signal(threading.RLock())
@@ -358,30 +401,30 @@ class Http:
             return None
 
     def _take_idle(self, deadline: Deadline) -> _Connection | None:
-        check_for_fork()
-        if not deadline.left():
-            raise Unavailable("the time was over before the request could be sent")
+        _check_start(deadline)
         while connection := self._pop_idle():
             if connection.endpoint is self._endpoint and connection.is_usable():
                 return connection
-            connection.http.close()
+            connection.close()
         return None
 
     def _take(self, deadline: Deadline) -> _Connection:
-        if not (connection := self._take_idle(deadline)):
-            endpoint = self._endpoint = self._endpoint or self.settings.find()
-            connection = _Connection(endpoint, self.settings.ca, deadline)
-            self._has_shortcut = connection.has_shortcut
-        return connection
+        if idle := self._take_idle(deadline):
+            return idle
+        if _socket_path(endpoint := self._find()):
+            return _UnixConnection(endpoint, deadline)
+        return _StandardConnection(endpoint, self.settings.ca, deadline)
 
-    def _keep(self, connection: _Connection, deadline: Deadline) -> None:
-        if deadline.cancellation.is_set:  # Another thread may be about to cut it.
-            return connection.http.close()
+    def _find(self) -> Endpoint:
+        endpoint = self._endpoint = self._endpoint or self.settings.find()
+        return endpoint
+
+    def _keep(self, connection: _Connection) -> None:
         self._idle.append(connection)
         if connection.endpoint is not self._endpoint or len(self._idle) > _IDLE_CONNECTIONS_MAX:
             with contextlib.suppress(ValueError):  # Another thread has taken it meanwhile.
                 self._idle.remove(connection)
-                connection.http.close()
+                connection.close()
 
     def _absolute(self, path: str, deadline: Deadline) -> str:
         if path.startswith("/"):
@@ -400,8 +443,14 @@ class Http:
                 raise Refused(
                     400, f"the daemon has the overlays {', '.join(names)}", cure, "overlay"
                 )
-            self._overlay = names[0]
-        return f"/v1/overlays/{escape(self._overlay)}/{path}"
+            self._overlay = escape(names[0])
+        return f"/v1/overlays/{self._overlay}/{path}"
+
+
+def _check_start(deadline: Deadline) -> None:
+    check_for_fork()
+    if not deadline.left():
+        raise Unavailable("the time was over before the request could be sent")
 
 
 def _is_too_late(pause: float, deadline: Deadline) -> bool:

@@ -5,7 +5,7 @@ import contextvars
 import math
 import threading
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator
 from typing import Final, TypeVar
 
 from ._fork import end_inherited_thread
@@ -44,6 +44,20 @@ class Cancellation:
             interrupt()
 
 
+class _Interrupting:
+    """Each request enters one, so it avoids the generator of `contextlib.contextmanager`."""
+
+    def __init__(self, cancellation: Cancellation, interrupt: Callable[[], object]) -> None:
+        self._interrupts, self._interrupt = cancellation.interrupts, interrupt
+
+    def __enter__(self) -> None:
+        self._interrupts.add(self._interrupt)
+
+    def __exit__(self, *_: object) -> None:
+        self._interrupts.discard(self._interrupt)
+        end_inherited_thread()
+
+
 # Set on a thread that works for a task: when the task has called, and how it cancels the call.
 task_call: contextvars.ContextVar[tuple[float, Cancellation]] = contextvars.ContextVar("task_call")
 
@@ -70,15 +84,9 @@ class Deadline:
     def at_most(self, seconds: float) -> "Deadline":
         return Deadline(min(seconds, self.left()), self.cancellation)
 
-    @contextlib.contextmanager
-    def interrupting(self, interrupt: Callable[[], object]) -> Iterator[None]:
+    def interrupting(self, interrupt: Callable[[], object]) -> "_Interrupting":
         """Ask for `left` within the block, because the call may be cancelled before it."""
-        self.cancellation.interrupts.add(interrupt)
-        try:
-            yield
-        finally:
-            self.cancellation.interrupts.discard(interrupt)
-            end_inherited_thread()
+        return _Interrupting(self.cancellation, interrupt)
 
     def sleep(self) -> None:
         Signal(threading.RLock()).wait(lambda: False, self)
