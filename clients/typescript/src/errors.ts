@@ -23,7 +23,7 @@ export class Unavailable extends Error {
   }
 }
 
-/** The status 504, after which no request is repeated. Applications see it as `Unavailable`. */
+/** A response of 504 or an unreadable one, which is final. Applications see `Unavailable`. */
 export class UnknownOutcome extends Unavailable {
   constructor(message: string) {
     super(message, true);

@@ -107,7 +107,7 @@ export class Http {
   ): Promise<T> {
     signal?.throwIfAborted();
     const abort = new LazyAbortController();
-    const answer = this.open(method, path, body, abort).then(contentOf);
+    const answer = this.open(method, path, body, abort).then((got) => contentOf(method, got));
     const cancel = runAt(deadline + extraMs, () => abort.abort(new Error("timed out")));
     try {
       return (await abortable(answer, signal)) as T;
@@ -139,7 +139,8 @@ export class Http {
     const response = await platform.send(to, path, request).catch(noAnswer);
     const { status } = response;
     if (status < 300) return response;
-    const { detail, cure, field } = ((await contentOf(response)) ?? {}) as Partial<Refused>;
+    const problem = (await contentOf(method, response)) ?? {};
+    const { detail, cure, field } = problem as Partial<Refused>;
     const seconds = (status === 429 && Number(response.header("retry-after"))) || 0;
     const refused = new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
     throw status === 504 ? new UnknownOutcome(refused.message) : refused;
@@ -222,12 +223,13 @@ export function noAnswer(error: unknown): never {
   throw new Unavailable(`the connection to the daemon was lost: ${toError(error).message}`, true);
 }
 
-async function contentOf(response: Incoming): Promise<unknown> {
+async function contentOf(method: string, response: Incoming): Promise<unknown> {
   try {
     const pieces: Uint8Array[] = [];
     await response.read((piece) => void pieces.push(piece));
     const text = decoder.decode(joinBytes(pieces));
-    return response.header("content-type").includes("json") ? JSON.parse(text) : text || undefined;
+    const isJson = response.header("content-type").includes("json") && method !== "HEAD";
+    return isJson ? JSON.parse(text) : text || undefined;
   } catch (error) {
     noAnswer(error);
   }

@@ -22,6 +22,7 @@ import {
   type Written,
 } from "./platform.js";
 import type { Options } from "./values.js";
+import { LazyAbortController } from "./waiting.js";
 
 const SYSTEM_SOCKET = "/run/grapevine/api.sock";
 const KEEP = { keepAlive: true, maxFreeSockets: IDLE_CONNECTIONS_MAX, timeout: IDLE_MS_MAX };
@@ -51,11 +52,15 @@ export function nodePlatform(options: Options): Platform {
       if (url) return { url: url.replace(/\/+$/, ""), ...access, overlay };
       return { ...(await findLocal(state, access)), overlay };
     },
-    send: (to, path, request) =>
-      unix.send(to.url, path, request) ??
-      send(to.url.startsWith("https:") ? secure : plain, to.url, path, request, async (peer) => {
+    send(to, path, request) {
+      // A plain call has such a controller, and a stream has not.
+      if (to.url.startsWith("unix:") && request.abort instanceof LazyAbortController)
+        return unix.send(to.url, path, request, request.abort);
+      const agent = to.url.startsWith("https:") ? secure : plain;
+      return send(agent, to.url, path, request, async (peer) => {
         if (to.owner !== undefined) await checkListeners((lastPeer = peer), to.owner);
-      }),
+      });
+    },
     deleteAtCleanExit: (source) =>
       sendAtCleanExit(() =>
         source().map(({ to: { url, owner }, path, headers }) => {

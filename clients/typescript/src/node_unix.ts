@@ -1,29 +1,18 @@
-// Requests on kept connections to a Unix socket. Browsers never load this file.
+// Plain calls on kept connections to a Unix socket. Browsers never load this file.
 //
-// Node's HTTP client takes most of the time of a short request. So this file writes the request,
-// and reads the daemon's usual response: one plain head, and a body of the length that it states.
-// Node's parser gets all other bytes, so it alone decides what is malformed.
-import { ClientRequest } from "node:http";
+// Node's HTTP client would take most of the time of a short request.
 import { connect, type Socket } from "node:net";
-import { toError } from "./errors.js";
-import { incomingOf } from "./node_response.js";
+import { Refused, toError, UnknownOutcome } from "./errors.js";
+import { NAME, ResponseReader } from "./node_reader.js";
 import { type Incoming, type Outgoing, unanswered, type Written } from "./platform.js";
-import { LazyAbortController } from "./waiting.js";
-import { joinBytes } from "./wire.js";
+import type { LazyAbortController } from "./waiting.js";
 
 // The daemon closes an idle connection after 60 seconds.
 export const IDLE_MS_MAX = 30_000;
 export const IDLE_CONNECTIONS_MAX = 8; // At the limit, a further one is closed.
-const HEAD_BYTES_MAX = 1024; // At the limit, Node's parser reads the response.
-const METHODS = ["GET", "POST", "PUT", "DELETE"];
-const PLAIN_PATH = /^[!-~]+$/;
-const PLAIN_VALUE = /^[ -~]*$/;
-// No field of this head changes where the body ends, or whether the connection stays open.
-const FIELD = "(?:date|etag|location|cache-control|content-type|retry-after): [ -~]*\r\n";
-const PLAIN_HEAD = new RegExp(
-  `^HTTP/1\\.1 (?:204 [ -~]*\r\n(?:${FIELD})*|` +
-    `(?!204)[245]\\d\\d [ -~]*\r\n(?:${FIELD})*content-length: (\\d{1,9})\r\n)\r\n`,
-);
+const METHOD = new RegExp(`^${NAME}$`);
+const PATH = /^[!-~]+$/;
+const HEADER_VALUE = /^[ -~]*$/;
 
 /** It carries one request at a time, and has the handlers only meanwhile. */
 type Connection = {
@@ -37,19 +26,10 @@ type Connection = {
 export class UnixConnections {
   readonly #idle: Connection[] = [];
 
-  /** Undefined, with nothing sent, for TCP, for a stream, and for what Node must check or encode. */
-  send(url: string, path: string, request: Outgoing): Promise<Incoming> | undefined {
-    const { method, headers, body = "", abort } = request;
-    if (!url.startsWith("unix:") || !(abort instanceof LazyAbortController)) return undefined;
-    if (!METHODS.includes(method) || !PLAIN_PATH.test(path)) return undefined;
-    let head = `${method} ${path} HTTP/1.1\r\nhost: localhost\r\n`;
-    for (const name of Object.keys(headers)) {
-      if (!PLAIN_VALUE.test(headers[name]!)) return undefined;
-      head += `${name}: ${headers[name]}\r\n`;
-    }
-    head += `content-length: ${Buffer.byteLength(body)}\r\n\r\n`;
-    const bytes = typeof body === "string" ? head + body : Buffer.concat([Buffer.from(head), body]);
-    return this.#exchange(url, bytes, abort);
+  /** Throws `Refused`, with nothing sent, if HTTP cannot carry the request. */
+  send(url: string, path: string, request: Outgoing, abort: LazyAbortController) {
+    const method = request.method.toUpperCase();
+    return this.#exchange(url, formatRequest(method, path, request), method, abort);
   }
 
   closeIdle(): void {
@@ -69,35 +49,39 @@ export class UnixConnections {
     return connection;
   }
 
-  #exchange(url: string, bytes: string | Buffer, abort: LazyAbortController): Promise<Incoming> {
+  /** Only a whole response makes a connection idle. Each other end of a call destroys it. */
+  #exchange(
+    url: string,
+    bytes: string | Buffer,
+    method: string,
+    abort: LazyAbortController,
+  ): Promise<Incoming> {
     return new Promise((resolve, reject) => {
       const connection = this.#acquire(url);
       const socket = connection.socket.ref();
-      const pieces: Buffer[] = [];
+      const reader = new ResponseReader(method);
       let written: Written = "nothing";
-      let head: RegExpExecArray | null = null;
-      let receivedBytes = 0;
-      const fail = (error: Error) => reject(unanswered(url, error, written, abort.signal));
       abort.onAbort = () => socket.destroy(toError(abort.signal.reason));
-      // "aborted" is Node's word for a body that is cut.
-      connection.onError = (error) => (head ? reject(new Error("aborted")) : fail(error));
+      connection.onError = (error) =>
+        reject(unanswered(url, error, reader.hasHead ? "all" : written, abort.signal));
       connection.onPiece = (piece) => {
-        pieces.push(piece);
-        receivedBytes += piece.length;
-        head ??= PLAIN_HEAD.exec(piece.toString("latin1", 0, HEAD_BYTES_MAX));
-        const wholeBytes = head ? head[0].length + Number(head[1] ?? 0) : 0;
-        if (receivedBytes < wholeBytes) return;
-        connection.onPiece = connection.onError = undefined;
-        if (!head || receivedBytes > wholeBytes) {
-          const parser = handOver(socket, pieces).on("error", fail);
-          return void parser.on("response", (response) => resolve(incomingOf(response)));
+        let response;
+        try {
+          response = reader.feed(piece);
+        } catch (error) {
+          const cause = toError(error).message;
+          reject(new UnknownOutcome(`cannot read the response of the daemon at ${url}: ${cause}`));
+          return void socket.destroy();
         }
-        abort.onAbort = undefined; // The socket may soon carry another request.
+        if (!response) return;
+        // The socket may soon carry another request.
+        connection.onPiece = connection.onError = abort.onAbort = undefined;
         connection.idleSince = performance.now();
-        if (written !== "all" || this.#idle.length >= IDLE_CONNECTIONS_MAX) socket.destroy();
-        else this.#idle.push(connection);
+        const isReusable = response.keepsConnection && written === "all";
+        if (isReusable && this.#idle.length < IDLE_CONNECTIONS_MAX) this.#idle.push(connection);
+        else socket.destroy();
         socket.unref();
-        resolve(plainResponse(head[0], joinBytes(pieces).subarray(head[0].length)));
+        resolve(response);
       };
       const write = () => {
         written = "some";
@@ -109,20 +93,23 @@ export class UnixConnections {
   }
 }
 
-function plainResponse(head: string, body: Uint8Array): Incoming {
-  const header = (name: string) => {
-    const at = head.indexOf(`\n${name}: `);
-    return at < 0 ? "" : head.slice(at + name.length + 3, head.indexOf("\r", at));
-  };
-  return { status: Number(head.slice(9, 12)), header, read: async (onPiece) => onPiece(body) };
-}
-
-/** Node's client reads the response from its first byte, and then closes the connection. */
-function handOver(socket: Socket, pieces: Buffer[]): ClientRequest {
-  socket.pause().removeAllListeners("data").removeAllListeners("close");
-  socket.unshift(Buffer.concat(pieces));
-  // This request is never ended, so it writes nothing.
-  return new ClientRequest({ createConnection: () => socket })
-    .on("socket", () => socket.resume())
-    .on("response", (response) => response.on("close", () => socket.destroy()));
+function formatRequest(method: string, path: string, request: Outgoing): string | Buffer {
+  const { headers, body = "" } = request;
+  if (!METHOD.test(method)) {
+    const detail = `${JSON.stringify(method)} is no method of HTTP`;
+    throw new Refused(400, detail, "use one such as GET", "method");
+  }
+  if (!PATH.test(path)) {
+    const cure = "percent-encode blanks and all that is not printable ASCII";
+    throw new Refused(400, `the path ${JSON.stringify(path)} cannot be sent`, cure, "path");
+  }
+  // The other headers are constants.
+  if (!HEADER_VALUE.test(headers.authorization ?? "")) {
+    const cure = "give the token, and nothing else";
+    throw new Refused(400, "the token is not printable ASCII", cure, "token");
+  }
+  let head = `${method} ${path} HTTP/1.1\r\nhost: localhost\r\n`;
+  for (const name of Object.keys(headers)) head += `${name}: ${headers[name]}\r\n`;
+  head += `content-length: ${Buffer.byteLength(body)}\r\n\r\n`;
+  return typeof body === "string" ? head + body : Buffer.concat([Buffer.from(head), body]);
 }

@@ -12,13 +12,14 @@ export type Outgoing = {
   abort: LazyAbortController | AbortController;
 };
 export type Written = "nothing" | "some" | "all";
+export type HeaderName = "content-type" | "retry-after";
 export type PieceHandler = (piece: Uint8Array) => Promise<void> | void;
 
 export type Deletion = { to: Endpoint; path: string; headers: Record<string, string> };
 
 export interface Incoming {
   status: number;
-  header(name: string): string;
+  header(name: HeaderName): string;
   /** Passes on each piece of the body, and waits for the promise that `onPiece` may return. */
   read(onPiece: PieceHandler): Promise<void>;
 }
