@@ -1,4 +1,4 @@
-# A tag such as v0.6.0 makes a release with the packages, the image and the libraries for Python
+# A tag such as v1.2.3 makes a release with the packages, the image and the libraries for Python
 # and Node, and pushes the image to the registry of the repository.
 name: release
 

@@ -205,11 +205,13 @@ class Recorder:
     def write_flags(self) -> None:
         """The daemon keeps a history of these keys."""
         assert self.second is not None
-        for key, body in (("checkout", {"value": "off"}), ("checkout", {"value": "on"}),
-                          ("deleted", {"value": "once"}), ("wiped", {"value": "secret"}),
-                          ("long", {"value": "short"}), ("long", {"value": "x" * 5000}),
-                          ("count", {"add": 2}), ("count", {"add": 3}),
-                          ("set", {"elements_add": ["a"]}), ("set", {"elements_add": ["b"]})):
+        writes: list[tuple[str, Json]] = [
+            ("checkout", {"value": "off"}), ("checkout", {"value": "on"}),
+            ("deleted", {"value": "once"}), ("wiped", {"value": "secret"}),
+            ("long", {"value": "short"}), ("long", {"value": "x" * 5000}),
+            ("count", {"add": 2}), ("count", {"add": 3}),
+            ("set", {"elements_add": ["a"]}), ("set", {"elements_add": ["b"]})]
+        for key, body in writes:
             self.put(f"flags/{key}", body)
         self.call("DELETE", f"{MAIN}/state/flags%2Fdeleted")
         self.wait_for(self.second, "flags/checkout", "flags/wiped")
