@@ -15,7 +15,8 @@ async function contentThatWouldBeLostIsATypeError(): Promise<void> {
   const objects = [{ id: 7 }, new Date(), new Map([[1, 2]]), new URL("http://a/"), new Error("a")];
   const empty = [{}, [], new Map(), new ArrayBuffer(0)];
   const lists = [["a"], [65], { 0: 65, length: 1 }];
-  for (const data of [true, 42, null, buffer, ...objects, ...views, ...empty, ...lists] as never[]) {
+  const wrong = [true, 42, null, buffer, ...objects, ...views, ...empty, ...lists];
+  for (const data of wrong as never[]) {
     await assert.rejects(client.put("k", data), saysWhatToPass);
     await assert.rejects(client.publish("t", data), saysWhatToPass);
     await assert.rejects(client.publisher().publish("t", data), saysWhatToPass);

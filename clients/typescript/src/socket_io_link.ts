@@ -129,7 +129,8 @@ export class ClusterLink {
     const session = this.outbox.client._session;
     while (!this.isClosed) {
       try {
-        this.#subscription = await session.add(new Subscription(session, { topics }).declareAdapter());
+        const subscription = new Subscription(session, { topics }).declareAdapter();
+        this.#subscription = await session.add(subscription);
         this.#will ??= this.#leaveWill();
         for await (const item of this.#subscription) this.#handle(item);
       } catch (refusal) {

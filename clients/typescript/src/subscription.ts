@@ -27,7 +27,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
     if (filter.cursor) this.#pass(filter.cursor);
   }
 
-  /** @internal Tells the daemon that its host is missed if it stops. Call it before adding. */
+  /** @internal The daemon then expects its host back after a stop. Call it before adding. */
   declareAdapter(): this {
     this.wanted = { ...this.wanted, is_adapter: true };
     return this;
