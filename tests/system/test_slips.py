@@ -327,7 +327,8 @@ class Check(Slips):
         old = ("--gossiperl", "--gossiperl-rest-bind", "127.0.0.1:0", "--gossiperl-settings")
         for cause, arguments in (
                 ("cannot read", ("--http-tls-certificate", cert, "--http-tls-key", f"{key}.no")),
-                ("the certificate", ("--http-tls-certificate", nonsense, "--http-tls-key", key)),
+                ("is not PEM", ("--http-tls-certificate", nonsense, "--http-tls-key", key)),
+                ("the certificate", ("--http-tls-certificate", key, "--http-tls-key", key)),
                 ("the key", ("--http-tls-certificate", cert, "--http-tls-key", other)),
                 ("does not exist", (*old, self.folder / "no.json")),
                 ("not valid JSON", (*old, nonsense)),
