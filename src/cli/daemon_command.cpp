@@ -48,4 +48,12 @@ OverlayCommand::OverlayCommand(const Place& place, Connection defaults)
                "The overlay; else $GRAPEVINE_OVERLAY or the daemon's only one.");
 }
 
+Attempt<void> OverlayCommand::check_environment() const {
+    if (!writes() || console.variable("GRAPEVINE_NAMESPACE").empty()) return {};
+    return fail(ExitCode::usage,
+                "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart",
+                "replace it with GRAPEVINE_OVERLAY, as the changelog's upgrade step "
+                "\"Environments\" says");
+}
+
 }  // namespace grapevine::cli

@@ -17,6 +17,11 @@ struct DaemonCommand : JsonCommand {
 /// A command about one overlay of the daemon, which has the flag --overlay too.
 struct OverlayCommand : DaemonCommand {
     explicit OverlayCommand(const Place& place, Connection defaults = {});
+
+    /// Whether it can change something in the overlay, with the options that it was given.
+    [[nodiscard]] virtual bool writes() const { return true; }
+    /// Fails if it writes while GRAPEVINE_NAMESPACE is set: that user means another environment.
+    [[nodiscard]] Attempt<void> check_environment() const;
 };
 
 /// Prints the answer to a GET.
@@ -26,6 +31,7 @@ struct ShowCommand : OverlayCommand {
     ShowCommand(const Place& place, const char* shown_path, Page* shown_page)
         : OverlayCommand(place), path(shown_path), page(shown_page) {}
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override { return print(GV_TRY(remote.get(path)), page); }
 
     const char* path;

@@ -38,7 +38,7 @@ constexpr std::string_view kEnvironment = R"(Variables that the commands read (f
   GRAPEVINE_CONFIG       without both: its configuration file
   GRAPEVINE_TOKEN        access token
   GRAPEVINE_TOKEN_FILE   file with the access token
-  GRAPEVINE_OVERLAY      the overlay
+  GRAPEVINE_OVERLAY      the overlay; each environment, such as staging, has its own
   GRAPEVINE_CA           PEM file of trusted certificate authorities for https
   GRAPEVINE_SCENARIOS    folder of scenarios for `grapevine sim`
   TMPDIR                 where the demo runs, and where commands look for it
@@ -245,6 +245,8 @@ public:
         const auto command = all_.find(&selected(root_));
         if (command == all_.end()) return show(help_of(root_));
         GV_TRY_VOID(check_no_early_flags(selected(root_)));
+        if (const auto* const of_overlay = dynamic_cast<OverlayCommand*>(command->second.get()))
+            GV_TRY_VOID(of_overlay->check_environment());
         if (auto* const asking = dynamic_cast<DaemonCommand*>(command->second.get()))
             use_living_demo(path_of(selected(root_)), console_, asking->connection);
         return std::move(command->second);

@@ -24,6 +24,7 @@ struct ShowAdmission : OverlayCommand {
 
     Flag shows_all{this, "--all", "Also list each host that is gone, if there are many."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         return print(GV_TRY(remote.get("/admission")),
                      [&](const json::value& view, const Paint& paint) {

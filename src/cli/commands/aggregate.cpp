@@ -65,6 +65,7 @@ struct AggregateCommand : OverlayCommand {
 struct AggregateGet : AggregateCommand {
     using AggregateCommand::AggregateCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const json::value answer = GV_TRY(remote.get(path()));
         if (*is_json) {
@@ -134,6 +135,7 @@ struct AggregateFollow : AggregateCommand {
 
     NumberOption count{this, "-n,--count N", "End after so many values."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         std::uint64_t shown = 0;
         GV_TRY_VOID(remote.follow({

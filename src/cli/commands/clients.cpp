@@ -77,6 +77,7 @@ std::string clients_table(const json::value& answer, const Paint& paint) {
 struct ClientsCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         json::array clients = items_at(GV_TRY(remote.get("/clients")), "clients");
         for (json::value& client : clients) {

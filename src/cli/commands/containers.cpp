@@ -287,6 +287,7 @@ struct ContainersCommand : OverlayCommand {
         {.min = "1s", .max = "1h"}};
     Flag is_dry{this, "--dry-run", "Show what would be listed, and why not; needs no daemon."};
 
+    [[nodiscard]] bool writes() const override { return !*is_dry; }
     Attempt<void> run() override {
         if (*is_json) return fail(ExitCode::usage, "it prints no JSON", "leave out --json");
         // The path marks our instances, so each way to write it must give the same. If it cannot be

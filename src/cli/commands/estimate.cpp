@@ -20,6 +20,7 @@ struct Estimate : OverlayCommand {
     TextOption method{this, "--method METHOD",
                       "push-pull, push-sum or extrema; else the method that fits."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const std::size_t colon = what->find(':');
         std::string path = "/estimate";

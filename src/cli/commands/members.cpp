@@ -67,6 +67,7 @@ struct Members : OverlayCommand {
     Flag is_watch{this, "-w,--watch", "Show changes until Ctrl-C.", Excludes{"--sort"}};
     Flag is_wide{this, "--wide", "Also the incarnation and the id; one line for each member."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         if (*is_watch) return watch();
         const json::value answer = GV_TRY(remote.get(path()));

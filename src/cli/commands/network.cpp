@@ -73,6 +73,7 @@ struct Reachability : OverlayCommand {
                        "Members test again what they know for longer than this.",
                        {.preset = "5s", .min = "0s", .max = "1h", .takes_plain_seconds = true}};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const std::string path = fmt::format("/reachability?age_ms={}", age.ms());
         return print(GV_TRY(remote.get(path)), reachability_page);
@@ -85,6 +86,7 @@ struct RoundTrip : OverlayCommand {
     TextOption from{this, "from A", "A member, by name or id.", kRequired};
     TextOption to{this, "to B", "The other one; else this member."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         std::string path = "/rtt";
         add_query(path, "from", *from);

@@ -23,6 +23,7 @@ struct Owners : OverlayCommand {
 
     TextOption service{this, "--service NAME", "Among the instances of this service."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         std::string path = fmt::format("/owners?key={}&n={}", percent_encoded(*key), *count);
         if (!spread->empty()) path += "&spread=" + percent_encoded(*spread);

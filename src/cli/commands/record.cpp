@@ -25,6 +25,7 @@ struct RecordList : OverlayCommand {
 
     TextOption member{this, "-m,--member MEMBER", "Whose record; else our own."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         return print(GV_TRY(remote.get(path_of_record(*member))), record_table);
     }
@@ -44,6 +45,7 @@ struct RecordGet : RecordCommand {
 
     TextOption member{this, "-m,--member MEMBER", "Whose record; else our own."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         if (member->empty()) {
             const json::value item = GV_TRY(remote.get(path()));

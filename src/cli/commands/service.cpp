@@ -229,6 +229,7 @@ struct ServiceResults : ServiceIdCommand {
 
     TextOption host{this, "--host MEMBER", "The host of the instance. Default: this one."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         std::string path = "/local-services/" + percent_encoded(*id);
         if (!host->empty()) add_query(path, "host", *host);
@@ -271,6 +272,7 @@ struct ServiceWait : OverlayCommand {
         this, "--timeout", "How long to wait.", {.preset = "1m", .takes_plain_seconds = true}};
     Flag has_readers{this, "--readers", "Also until its readers have these instances."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const std::int64_t wait_ms = timeout.ms();
         const runtime::SteadyClock clock;
@@ -302,6 +304,7 @@ struct ServiceWatch : OverlayCommand {
 
     TextOption name{this, "name NAME", "The name of a service. Default: all."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         GV_TRY_VOID(remote.follow({
             .path =

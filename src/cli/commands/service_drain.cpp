@@ -60,6 +60,7 @@ struct ServiceReaders : OverlayCommand {
 
     TextOption name{this, "name NAME", "The name of a service.", kRequired};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const json::value answer = GV_TRY(remote.get(service_path(*name) + "/readers"));
         GV_TRY_VOID(print(answer, readers_table));

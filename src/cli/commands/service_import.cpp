@@ -121,6 +121,7 @@ struct ServiceImport : OverlayCommand {
     Flag has_tcp{this, "--tcp", "Check the port instead of checks that cannot be copied."};
     Flag is_dry_run{this, "--dry-run", "Show what would be registered, and change nothing."};
 
+    [[nodiscard]] bool writes() const override { return !*is_dry_run; }
     Attempt<void> run() override {
         const json::object services = GV_TRY(ask_consul("/v1/agent/services"));
         const json::object checks = GV_TRY(ask_consul("/v1/agent/checks"));

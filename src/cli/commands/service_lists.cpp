@@ -28,6 +28,7 @@ struct ServiceList : OverlayCommand {
 
     Flag is_here{this, "--here", "The instances of this host."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         if (*is_here) return print(GV_TRY(remote.get("/local-services")), local_services_table);
         return print(
@@ -76,6 +77,7 @@ struct ServiceShow : OverlayCommand {
     Flag is_near{this, "--near", "The nearest hosts first."};
     TextOption policy{this, "--policy POLICY", "Choose by this policy; none: as all hosts agree."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         std::string path = service_path(*name);
         for (const std::string& tag : *tags) add_query(path, "tag", tag);

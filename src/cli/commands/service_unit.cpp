@@ -47,6 +47,7 @@ struct ServiceUnit : OverlayCommand {
     TextOption unit{this, "--unit UNIT",
                     "For a drop-in: read this unit, so that the drain precedes its ExecStop."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const control::ServiceSpec spec = GV_TRY(checked_spec());
         if (program->empty() && !user->empty()) {

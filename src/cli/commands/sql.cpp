@@ -49,6 +49,7 @@ struct Sql : OverlayCommand {
                           "The value of the next ?: a number or a text. May be repeated."};
     Flag is_csv{this, "--csv", "Print CSV (RFC 4180).", Excludes{"--json"}};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         json::object body{{"sql", *statement}};
         json::array values;

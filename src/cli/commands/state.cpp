@@ -65,6 +65,7 @@ struct StateCommand : OverlayCommand {
 struct StateGet : StateCommand {
     using StateCommand::StateCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const json::value first = GV_TRY(remote.get(path()));
         return print(GV_TRY(with_all_elements(remote, first)),
@@ -101,6 +102,7 @@ std::string versions_table(const json::value& answer, const Paint& paint) {
 struct StateHistory : StateCommand {
     using StateCommand::StateCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         return print(GV_TRY(remote.get(path() + "/history")), versions_table);
     }
@@ -235,6 +237,7 @@ struct StatePrefixCommand : OverlayCommand {
 struct StateList : StatePrefixCommand {
     using StatePrefixCommand::StatePrefixCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         json::array all;
         const auto add = [&](const json::value& entry) -> Attempt<void> {
@@ -250,6 +253,7 @@ struct StateList : StatePrefixCommand {
 struct StateDump : StatePrefixCommand {
     using StatePrefixCommand::StatePrefixCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         // A large set takes several lines, each of which is complete in itself.
         const auto print_page = [this](const json::value& page) {
@@ -266,6 +270,7 @@ struct StateWatch : StatePrefixCommand {
     Flag with_present{this, "--present",
                       "Begin with the present values, and catch up after a restart of the daemon."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         if (*with_present) return follow_keys();
         GV_TRY_VOID(remote.follow({

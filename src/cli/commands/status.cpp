@@ -30,6 +30,7 @@ std::string first_of(json::array items) {
 struct StatusCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const json::value report = GV_TRY(examine());
         if (!truth_at(report, "is_ok")) exit_code = static_cast<int>(ExitCode::problems);
@@ -254,6 +255,7 @@ struct HistoryCommand : OverlayCommand {
     NumberOption limit{this, "-n,--limit N", "Only the newest entries.", Preset{200},
                        Range{1, 10'000}};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const std::optional<HistoryTime> begin = GV_TRY(history_time_of(*since, "--since"));
         const std::optional<HistoryTime> end = GV_TRY(history_time_of(*until, "--until"));

@@ -62,6 +62,7 @@ struct Subscribe : OverlayCommand {
         "End with exit code 5 if the count is not reached by then; 0s: never.",
         {.preset = "0s", .min = "0s", .max = "365d", .takes_plain_seconds = true}};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const Duration time_max = timeout.ms() > 0 ? *timeout : Duration::max();
         if (GV_TRY(follow_session(time_max))) return {};

@@ -80,6 +80,7 @@ std::string summary_page(const json::value& answer, const Paint& paint) {
 struct SummaryShow : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const json::value answer = GV_TRY(remote.get("/summary"));
         GV_TRY_VOID(print(answer, summary_page));

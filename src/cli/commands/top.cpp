@@ -24,6 +24,7 @@ struct Top : OverlayCommand {
         {.preset = "1s", .min = "200ms", .max = "1m", .takes_plain_seconds = true}};
     NumberOption count{this, "-n,--count N", "End after so many pictures; 0: until Ctrl-C."};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         for (std::uint64_t shown = 0; console.out; ++shown) {
             if (*count > 0 && shown == *count) break;

@@ -19,6 +19,7 @@ struct Trace : OverlayCommand {
                            "How long to wait for members that do not answer.",
                            {.preset = "2s", .max = "30s", .takes_plain_seconds = true}};
 
+    [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const auto id = GV_TRY(attempt(control::parse_event_id(*event, "event"), ExitCode::usage));
         std::string path = fmt::format("/events/{}/{}/{}/trace?patience_ms={}", id.publisher,

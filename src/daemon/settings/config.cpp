@@ -33,7 +33,8 @@ constexpr std::size_t kConfigFileBytesMax = 1024 * 1024;
 /// The overlay of `grapevine agent --multicast`.
 constexpr std::string_view kLanOverlay = "lan";
 
-/// Variables of the command line and the libraries, which the daemon may inherit.
+/// Variables of the command line and the libraries, which the daemon may inherit. They refuse the
+/// last one, which is no misspelling of GRAPEVINE_NAME.
 constexpr std::array<std::string_view, 9> kCommandLineVariables = {
     "GRAPEVINE_URL",          "GRAPEVINE_TOKEN", "GRAPEVINE_TOKEN_FILE",
     "GRAPEVINE_OVERLAY",      "GRAPEVINE_CA",    "GRAPEVINE_BINARY",

@@ -1,0 +1,55 @@
+#include <gtest/gtest.h>
+
+#include "cli/testing.hpp"
+
+namespace grapevine::cli::environment_test {
+namespace {
+
+using Words = std::vector<std::string>;
+
+Ended run_in(const std::string& name, const FakeDaemon& daemon, const Words& words) {
+    return run_command(words, {},
+                       {{"GRAPEVINE_URL", daemon.url()},
+                        {"GRAPEVINE_OVERLAY", "prod"},
+                        {"GRAPEVINE_NAMESPACE", name}});
+}
+
+TEST(Environments, a_command_that_writes_refuses_a_namespace_before_it_does_anything) {
+    const std::vector<Words> commands = {
+        {"state", "put", "flags/payments", "false"},
+        {"state", "delete", "flags/payments"},
+        {"publish", "order", "1"},
+        {"query", "uptime"},
+        {"record", "set", "color", "red"},
+        {"service", "register", "web", "--port", "80"},
+        {"service", "run", "web", "--port", "80", "--", "true"},
+        {"service", "drain", "web"},
+        {"containers"},
+        {"render", "--once"},
+    };
+    FakeDaemon daemon;
+    for (const Words& words : commands) {
+        const Ended ended = run_in("staging", daemon, words);
+        EXPECT_NE(ended.code, 0) << words.front();
+        EXPECT_TRUE(ended.err.contains("upgrade step \"Environments\"")) << ended.err;
+    }
+    EXPECT_TRUE(daemon.asked().empty());
+}
+
+TEST(Environments, a_command_that_only_reads_ignores_a_namespace) {
+    for (const Words& words : {Words{"state", "get", "color"}, Words{"members"},
+                               Words{"aggregate", "list"}, Words{"render", "--json"}}) {
+        FakeDaemon daemon;
+        const Ended ended = run_in("staging", daemon, words);
+        EXPECT_FALSE(daemon.asked().empty()) << ended.err;
+    }
+}
+
+TEST(Environments, an_empty_namespace_is_none) {
+    FakeDaemon daemon;
+    const Ended ended = run_in("", daemon, {"state", "put", "color", "red"});
+    EXPECT_FALSE(daemon.asked().empty()) << ended.err;
+}
+
+}  // namespace
+}  // namespace grapevine::cli::environment_test
