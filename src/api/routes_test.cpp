@@ -32,6 +32,7 @@ struct Example {
 const std::vector<Example> kExamples = {
     {"getHealth", "/v1/health", ""},
     {"getReadiness", "/v1/ready", ""},
+    {"getOverlayReadiness", "/v1/overlays/a/ready", ""},
     {"getInfo", "/v1/info", ""},
     {"reloadConfiguration", "/v1/reload", ""},
     {"reportConditions", "/v1/overlays/a/conditions",

@@ -130,7 +130,8 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::never_joined, "never_joined", Severity::warning, ConditionScope::overlay,
      "this daemon has never met another member, although a seed is another host; a name that is "
      "not found counts as none. It is shown with "
-     "`alone`, but `/v1/ready?without=never_joined` answers 503 from the start",
+     "`alone`, but `/v1/overlays/OVERLAY/ready` answers 503 from the start, as does "
+     "`/v1/ready?without=never_joined` while no other overlay is ready",
      "follow the cure of `alone`; after a rotation, give this daemon the new key",
      ConditionAudience::nobody},
     {ConditionKind::not_admitted, "not_admitted", Severity::error, ConditionScope::overlay,

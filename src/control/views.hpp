@@ -146,6 +146,15 @@ struct OverlayView {
     std::vector<SettingView> settings{};
 };
 
+/// Whether the programs of one overlay can work on this host.
+struct OverlayReadiness {
+    std::string name;
+    /// Why not, in sentences without names; with the causes that concern the whole daemon.
+    std::vector<std::string> not_ready{};
+    /// The condition `never_joined` holds, even if it is too young to be among the conditions.
+    bool has_never_joined = false;
+};
+
 struct InfoView {
     std::string version;
     std::string node_name;
@@ -157,8 +166,7 @@ struct InfoView {
     bool is_ready = false;
     std::vector<std::string> not_ready{};  ///< Why it is not ready, in sentences without names.
     std::vector<Condition> conditions;     ///< What is wrong now, errors first.
-    /// The condition `never_joined` holds, even if it is too young to be among `conditions`.
-    bool has_never_joined = false;
+    std::vector<OverlayReadiness> readiness{};  ///< Of each overlay.
 };
 
 struct PublishReceipt {

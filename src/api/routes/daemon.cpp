@@ -153,25 +153,60 @@ void refuse_as_not_ready(const Call& call, const std::vector<std::string>& cause
                         "ask again in a second; 'grapevine status' explains it", ""});
 }
 
+constexpr const char* kNeverJoined = "it has not met another member yet";
+
+Readiness readiness_of(const std::vector<control::Condition>& conditions) {
+    Readiness readiness;
+    for (const control::Condition& condition : conditions) {
+        if (std::ranges::count(readiness.conditions, condition.name) == 0)
+            readiness.conditions.push_back(condition.name);
+    }
+    return readiness;
+}
+
+void handle_overlay_ready(Service& service, const CallPointer& call) {
+    const control::InfoView info = service.control().info();
+    const std::string& name = call->path_value("overlay");
+    const auto own = std::ranges::find(info.readiness, name, &control::OverlayReadiness::name);
+    if (own == info.readiness.end()) {
+        return call->refuse(
+            Refusal{Refusal::Code::not_found, fmt::format("there is no overlay '{}' here", name),
+                    "correct GRAPEVINE_OVERLAY, or add this overlay to the daemon", "overlay"});
+    }
+    std::vector<std::string> causes = own->not_ready;
+    if (own->has_never_joined) causes.emplace_back(kNeverJoined);
+    if (causes.empty()) {
+        return call->reply(
+            encode(readiness_of(control::conditions_of_overlay(info.conditions, name))));
+    }
+    call->refuse(
+        Refusal{Refusal::Code::unavailable,
+                fmt::format("the daemon is not ready for '{}': {}", name, fmt::join(causes, "; ")),
+                "ask again in a second; 'grapevine status' explains it", ""});
+}
+
 /// Everybody may ask, so only a caller who may read all overlays learns their names.
 void handle_ready(Service& service, const CallPointer& call) {
+    const auto is_one_enough = call->query_truth("any_overlay", false);
+    if (!is_one_enough) return call->refuse(is_one_enough.error());
     const control::InfoView info = service.control().info();
-    const std::vector<std::string> strict = call->query_values("without");
-    Readiness readiness;
+    std::vector<std::string> strict = call->query_values("without");
     const bool must_join =
-        info.has_never_joined &&
-        std::ranges::count(strict, rule_of(control::ConditionKind::never_joined).name) > 0;
-    bool is_refused = must_join;
-    for (const control::Condition& condition : info.conditions) {
-        is_refused |= std::ranges::find(strict, condition.name) != strict.end();
-        if (std::ranges::find(readiness.conditions, condition.name) != readiness.conditions.end()) {
-            continue;
-        }
-        readiness.conditions.push_back(condition.name);
-    }
-    if (info.is_ready && !is_refused) return call->reply(encode(readiness));
+        std::erase(strict, rule_of(control::ConditionKind::never_joined).name) > 0;
+    // An overlay that has not joined must not take the others out of service.
+    const bool has_one = std::ranges::any_of(info.readiness, [&](const auto& overlay) {
+        return overlay.not_ready.empty() && !(must_join && overlay.has_never_joined);
+    });
+    const bool lacks_join =
+        must_join && !has_one &&
+        std::ranges::any_of(info.readiness, &control::OverlayReadiness::has_never_joined);
+    const Readiness readiness = readiness_of(info.conditions);
+    const bool is_refused =
+        lacks_join || std::ranges::find_first_of(strict, readiness.conditions) != strict.end();
+    if ((info.is_ready || (*is_one_enough && has_one)) && !is_refused)
+        return call->reply(encode(readiness));
     std::vector<std::string> causes = info.not_ready;
-    if (must_join) causes.emplace_back("it has not met another member yet");
+    if (lacks_join) causes.emplace_back(kNeverJoined);
     if (!readiness.conditions.empty()) {
         causes.push_back(fmt::format("conditions: {}", fmt::join(readiness.conditions, ", ")));
     }
@@ -280,7 +315,18 @@ Routes daemon_routes() {
             .about("Is the daemon ready?",
                    "Answers 200 when all overlays of the configuration run, otherwise 503 with "
                    "the causes. They name the overlays only to a caller who may read all.")
-            .keys("without", "Not ready either while this condition holds. May be repeated.")
+            .keys("without",
+                  "Not ready either while this condition holds; `never_joined` counts only while "
+                  "no other overlay is ready. May be repeated.")
+            .flag("any_overlay", "One overlay that is ready is enough.")
+            .answers<Readiness>()
+            .fails_with({ProblemKind::unavailable}),
+        Route("GET /v1/overlays/{overlay}/ready", "getOverlayReadiness", Access::any,
+              handle_overlay_ready)
+            .about("Is the daemon ready for this overlay?",
+                   "Answers 200 when this overlay runs and has once joined, whatever the others "
+                   "do, otherwise 503 with the causes.")
+            .on_both_protocols()
             .answers<Readiness>()
             .fails_with({ProblemKind::unavailable}),
         Route("GET /v1/info", "getInfo", handle_info)

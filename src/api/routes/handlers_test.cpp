@@ -188,6 +188,34 @@ TEST(Handlers, health_asks_nobody_and_readiness_the_daemon) {
               (std::pair<std::string, std::string>("retry-after", "1")));
 }
 
+TEST(Handlers, an_overlay_that_has_never_joined_takes_no_other_out_of_service) {
+    Bench bench;
+    const auto status = [&](const char* path) { return bench.ask("GET", path)->response->status; };
+    bench.control.readiness = {{"prod"}, {.name = "staging", .has_never_joined = true}};
+    bench.control.conditions = {{control::ConditionKind::never_joined, {"staging"}, "", ""}};
+    EXPECT_EQ(status("/v1/ready?without=never_joined"), 200);
+    EXPECT_EQ(status("/v1/overlays/prod/ready"), 200);
+    EXPECT_EQ(status("/v1/overlays/staging/ready"), 503);
+    EXPECT_EQ(status("/v1/overlays/unknown/ready"), 404);
+    bench.control.readiness.front().has_never_joined = true;
+    EXPECT_EQ(status("/v1/ready?without=never_joined"), 503);
+    EXPECT_EQ(status("/v1/ready?without=never_joined&any_overlay=true"), 503);
+    EXPECT_EQ(status("/v1/ready"), 200);
+}
+
+TEST(Handlers, a_probe_can_be_content_with_one_overlay_that_is_ready) {
+    Bench bench;
+    const auto status = [&](const char* path) { return bench.ask("GET", path)->response->status; };
+    bench.control.is_ready = false;
+    bench.control.readiness = {{"prod"}, {"staging", {"an overlay could not be started"}}};
+    EXPECT_EQ(status("/v1/ready"), 503);
+    EXPECT_EQ(status("/v1/ready?any_overlay=true"), 200);
+    EXPECT_EQ(status("/v1/overlays/prod/ready"), 200);
+    bench.control.readiness.front().not_ready = {"the disk takes no writes"};
+    EXPECT_EQ(status("/v1/ready?any_overlay=true"), 503);
+    EXPECT_EQ(status("/v1/overlays/prod/ready"), 503);
+}
+
 TEST(Handlers, metrics_are_text) {
     Bench bench;
     const auto exchange = bench.ask("GET", "/metrics");

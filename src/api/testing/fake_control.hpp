@@ -343,6 +343,8 @@ public:
         control::InfoView info{.version = "0.1.0", .node_name = "alpha", .overlays = 1};
         info.state_folder = "/var/lib/grapevine";
         info.is_ready = is_ready;
+        info.readiness = readiness;
+        info.conditions = conditions;
         return info;
     }
     Outcome<void> check_view(const std::string& /*overlay*/) override { return view_check; }
@@ -511,6 +513,8 @@ public:
     control::CallTaker server;
     std::size_t servers_ended = 0;
     bool is_ready = true;
+    std::vector<control::OverlayReadiness> readiness{{"a"}};
+    std::vector<control::Condition> conditions;
     Outcome<void> view_check;
     FakeOverlay current_overlay{asked};
     std::shared_ptr<FakeLog> current_log = std::make_shared<FakeLog>("life1");

@@ -161,6 +161,25 @@ Outcome<std::shared_ptr<control::Aggregates>> Host::aggregates(const std::string
 
 // -- Reading --
 
+namespace {
+
+constexpr std::string_view kStarting = "an overlay is starting";
+
+std::optional<std::string_view> why_not_ready(const HostedOverlay& entry,
+                                              const std::vector<control::Condition>& conditions) {
+    if (entry.state == OverlayState::starting) return kStarting;
+    if (entry.state == OverlayState::failed) return "an overlay could not be started";
+    const auto is_refusal = [&](const control::Condition& each) {
+        return each.kind == control::ConditionKind::not_admitted && each.overlay == entry.spec.name;
+    };
+    if (std::ranges::any_of(conditions, is_refusal)) return "an overlay does not admit this host";
+    if (entry.state == OverlayState::running && !entry.company->is_complete())
+        return "an overlay has fewer members than wait_for asks for";
+    return std::nullopt;
+}
+
+}  // namespace
+
 control::InfoView Host::info() const {
     control::InfoView view;
     view.version = GRAPEVINE_VERSION;
@@ -172,26 +191,26 @@ control::InfoView Host::info() const {
     view.overlays = overlays_.size();
     view.state_folder = config_.state_folder;
     view.config_file = config_.config_file;
-    const auto has = [&](OverlayState state) {
-        return std::ranges::any_of(overlays_,
-                                   [&](const auto& named) { return named.second.state == state; });
-    };
-    const auto add_if = [&](bool holds, const char* reason) {
-        if (holds) view.not_ready.emplace_back(reason);
-    };
-    add_if(overlays_.is_stopping(), "it is stopping");
-    add_if(!is_started_ || has(OverlayState::starting), "an overlay is starting");
-    add_if(has(OverlayState::failed), "an overlay could not be started");
-    add_if(!has_company(), "an overlay has fewer members than wait_for asks for");
-    add_if(store_.is_failing(), "the disk takes no writes");
     view.conditions = conditions_.list();
-    add_if(std::ranges::count(view.conditions, control::ConditionKind::not_admitted,
-                              &control::Condition::kind) > 0,
-           "an overlay does not admit this host");
+    if (overlays_.is_stopping()) view.not_ready.emplace_back("it is stopping");
+    if (!is_started_) view.not_ready.emplace_back(kStarting);
+    if (store_.is_failing()) view.not_ready.emplace_back("the disk takes no writes");
+    const std::vector<std::string> of_daemon = view.not_ready;
+    const auto add_once = [](std::vector<std::string>& causes, std::string_view cause) {
+        if (std::ranges::count(causes, cause) == 0) causes.emplace_back(cause);
+    };
+    for (const auto& [name, entry] : overlays_) {
+        control::OverlayReadiness own{name, of_daemon,
+                                      entry.has_condition(control::ConditionKind::never_joined)};
+        if (const auto cause = why_not_ready(entry, view.conditions)) {
+            add_once(own.not_ready, *cause);
+            add_once(view.not_ready, *cause);
+        }
+        // The user has asked for that, so it is no fault of the daemon.
+        if (entry.state == OverlayState::left) own.not_ready.emplace_back("this host has left it");
+        view.readiness.push_back(std::move(own));
+    }
     view.is_ready = view.not_ready.empty();
-    view.has_never_joined = std::ranges::any_of(overlays_, [](const auto& named) {
-        return named.second.has_condition(control::ConditionKind::never_joined);
-    });
     return view;
 }
 
