@@ -72,8 +72,7 @@ Attempt<void> write_text(const std::string& file, const std::string& text) {
 }
 
 Attempt<std::string> Console::path(const std::string& written) const {
-    return GV_TRY(attempt(runtime::expand_path(written, {}, variable("HOME")), ExitCode::usage))
-        .path;
+    return attempt(runtime::expand_path(written, {}, variable("HOME")), ExitCode::usage);
 }
 
 std::string Console::as_output(std::string_view value) const {

@@ -90,8 +90,7 @@ std::string Settings::path(std::string_view key) {
     if (value.empty()) return {};
     const auto expanded = runtime::expand_path(value, folder());
     if (!expanded) refuse(key, expanded.error());
-    return (std::filesystem::path(folder()) / (expanded ? expanded->path : value))
-        .lexically_normal();
+    return (std::filesystem::path(folder()) / (expanded ? *expanded : value)).lexically_normal();
 }
 
 std::size_t Settings::choice(std::string_view key, Words choices) {

@@ -142,8 +142,7 @@ private:
             auto expanded = runtime::expand_path(texts.back(), assignment.folder,
                                                  variable(config_.sources, "HOME"));
             if (!expanded) return refuse(assignment.place, shown, expanded.error());
-            if (!expanded->warning.empty()) warn(assignment.place, shown, expanded->warning);
-            texts.back() = std::move(expanded->path);
+            texts.back() = *std::move(expanded);
         }
         for (const std::string& text : texts) {
             if (key.type != KeyType::labels || utf8_prefix_bytes(text) == text.size()) continue;
@@ -532,8 +531,8 @@ private:
 Outcome<std::optional<std::string>> file_to_read(const ConfigSources& sources) {
     const std::string named = sources.config_file.value_or(variable(sources, "GRAPEVINE_CONFIG"));
     if (sources.config_file || !named.empty()) {
-        return absolute_path(
-            GV_TRY(runtime::expand_path(named, {}, variable(sources, "HOME"))).path, {});
+        return absolute_path(GV_TRY(runtime::expand_path(named, {}, variable(sources, "HOME"))),
+                             {});
     }
     std::string usual = default_config_file(sources);
     std::error_code error;

@@ -152,7 +152,7 @@ Outcome<void> read_tls(const Section& top, const std::filesystem::path& priv,
         const std::string written = GV_TRY(section->read_needed(key));
         const auto expanded = runtime::expand_path(written, folder);
         if (expanded) {
-            const auto beside = folder / expanded->path;
+            const auto beside = folder / *expanded;
             const bool is_in_priv = !priv.empty() && may_exist(priv / written) &&
                                     (settings.file == kDefaultSettingsJson || !may_exist(beside));
             return (is_in_priv ? priv / written : beside).lexically_normal().string();

@@ -46,8 +46,8 @@ Outcome<std::string> read_text_file(const std::filesystem::path& path, std::size
     return std::string(GV_TRY(decode_text(as_text(content), path.string())));
 }
 
-Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesystem::path& folder,
-                                  const std::string& home) {
+Outcome<std::string> expand_path(const std::string& written, const std::filesystem::path& folder,
+                                 const std::string& home) {
     const std::string first = written.substr(0, written.find('/'));
     if (first != "~" && first != "$HOME" && first != "${HOME}") {
         if (first.starts_with('~') && !is_present(folder / first)) {
@@ -56,7 +56,7 @@ Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesys
                           fmt::format("write the full path, or ./{} if that is the name", first));
         }
         GV_TRY_VOID(check_no_variable(written, folder));
-        return ExpandedPath{written, {}};
+        return written;
     }
     const std::string own = home.empty() ? home_of_process() : home;
     const std::filesystem::path literal = folder / written;
@@ -80,7 +80,7 @@ Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesys
                       "write the full path");
     }
     GV_TRY_VOID(check_no_variable(expanded, {}));
-    return ExpandedPath{expanded.string(), {}};
+    return expanded.string();
 }
 
 }  // namespace grapevine::runtime

@@ -19,8 +19,8 @@ protected:
         const std::string home = folder_.path() / "home";
         auto result = expand_path(written, folder_.path(), home);
         if (!result) return result.error().message;
-        if (result->path.starts_with(home)) result->path.replace(0, home.size(), "HOME");
-        return result->path;
+        if (result->starts_with(home)) result->replace(0, home.size(), "HOME");
+        return *result;
     }
 
 private:
