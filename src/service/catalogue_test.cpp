@@ -64,6 +64,11 @@ struct CatalogueTest : ::testing::Test {
         for (const auto& [number, status] : statuses) published.add(number, status);
         take(host, "", encode(published).value(), age);
     }
+    void leave(MemberId host) {
+        const PublishedStatuses statuses{.next_number = 2, .exceptions = {}, .has_left = true};
+        take(host, "", encode(statuses).value());
+        member(host, control::MemberStatus::left);
+    }
     void pass(Duration duration) {
         now += duration;
         if (catalogue.deadline() <= now) catalogue.advance(now);
@@ -289,7 +294,7 @@ TEST_F(CatalogueTest, the_end_of_a_restart_keeps_them_if_it_arrives_before_the_m
 
 TEST_F(CatalogueTest, a_host_that_leaves_takes_them_along) {
     serve(kOther);
-    member(kOther, control::MemberStatus::left);
+    leave(kOther);
     EXPECT_EQ(available("web"), Texts());
     EXPECT_EQ(all("web").front().reason, "its host has left the overlay");
 }
@@ -478,7 +483,7 @@ TEST_F(CatalogueTest, an_index_does_not_go_back_at_a_restart_after_a_burst) {
 
 TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) {
     serve(kOther);
-    member(kOther, control::MemberStatus::left);
+    leave(kOther);
     const std::uint64_t left = catalogue.indexes().hosts;
     say(kOther, {{1, Status::passing}}, true);
     EXPECT_TRUE(catalogue.host(kOther).value().is_listed());

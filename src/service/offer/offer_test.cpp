@@ -594,6 +594,7 @@ TEST_F(OfferTest, the_last_instance_stays_while_a_farewell_may_be_that_of_a_rest
     become({2, 3}, left);
     EXPECT_EQ(used(0s), "2");
     EXPECT_EQ(used(1900ms), "2");
+    report(2, {.has_left = true});
     EXPECT_EQ(used(1200ms), "");
 }
 
@@ -663,6 +664,7 @@ TEST_F(OfferTest, a_drain_a_leave_a_retirement_a_successor_and_time_end_the_rese
     become({2, 3, 4, 5, 6}, dead);
     EXPECT_EQ(used(), "23456");
     report(2, {}, Status::maintenance);
+    report(3, {.has_left = true});
     become({3}, left);
     catalogue.take_entry(now, {{id(4), EntryKind::retirement}, encode(Retirement{1})});
     become({7}, alive, 5);
