@@ -165,4 +165,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No daemon reports incidents, so the other alerts of Grapevine cannot fire"
-          description: "Check the targets of Prometheus and their token. The daemons need version 0.4 or later."
+          description: "Check the targets of Prometheus and their token."

@@ -240,7 +240,7 @@ tests:
         eval_time: 20m
         exp_samples: []
 
-  - name: daemons that are too old for these rules are noticed
+  - name: targets without the metrics of problems are noticed
     interval: 1m
     input_series:
       - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
