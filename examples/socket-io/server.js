@@ -14,7 +14,7 @@ let hasJoined = false;
 
 // The users of a daemon that has never joined the others would hear only each other.
 async function isReady() {
-  hasJoined ||= await daemon.request("GET", "/v1/ready?without=never_joined").then(
+  hasJoined ||= await daemon.request("GET", "ready").then(
     () => true,
     (error) => console.error(error.message),
   );
