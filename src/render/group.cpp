@@ -131,6 +131,7 @@ Outcome<Replacement> Group::plan_file(const TemplateSpec& spec) {
     Replacement replacement{&spec};
     if (!target.path.empty()) replacement.before = GV_TRY(context_.system.read(target.path));
     File& file = replacement.after;
+    file.mode = context_.system.new_file_mode();
     if (replacement.before && !GV_NAIVE(forget_attributes)) file = *replacement.before;
     Frame frame;
     if (!target.block.empty())

@@ -67,6 +67,8 @@ public:
 
     /// Empty if there is no such file.
     virtual Outcome<std::optional<File>> read(const std::string& path) = 0;
+    /// For a new file whose template has no mode.
+    [[nodiscard]] virtual std::uint32_t new_file_mode() const = 0;
     /// Writes `file` beside `path`, with the extended attributes of `path`. Returns where.
     virtual Outcome<std::string> stage(const std::string& path, const File& file) = 0;
     virtual Outcome<void> rename(const std::string& staged, const std::string& path) = 0;

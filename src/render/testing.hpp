@@ -99,6 +99,7 @@ struct FakeJob : Job {
 };
 
 struct Host : System {
+    [[nodiscard]] std::uint32_t new_file_mode() const override { return File().mode; }
     Host(Overlay& all, std::string own_name) : overlay(all), name(std::move(own_name)) {}
 
     void start_renderer() {

@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <fmt/core.h>
 #include <list>
+#include <sys/stat.h>
 
 #include "base/limits.hpp"
 #include "cli/large_sets.hpp"
@@ -188,6 +189,14 @@ Outcome<std::optional<render::File>> LocalSystem::read(const std::string& path) 
     if (!file) return std::nullopt;
     const runtime::FileRights& rights = file->rights;
     return render::File{std::move(file->content), rights.mode, rights.user, rights.group};
+}
+
+std::uint32_t LocalSystem::new_file_mode() const {
+    // Reading the umask sets it. Only this thread makes files and starts commands.
+    const mode_t mask = ::umask(0077);
+    ::umask(mask);
+    // Not 0666: containers often have the umask 0, and nobody else should write a configuration.
+    return 0644 & ~mask;
 }
 
 Outcome<std::string> LocalSystem::stage(const std::string& path, const render::File& file) {

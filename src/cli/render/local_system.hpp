@@ -25,6 +25,7 @@ public:
                 std::filesystem::path state_folder, std::function<void()> on_news);
 
     Outcome<std::optional<render::File>> read(const std::string& path) override;
+    [[nodiscard]] std::uint32_t new_file_mode() const override;
     Outcome<std::string> stage(const std::string& path, const render::File& file) override;
     Outcome<void> rename(const std::string& staged, const std::string& path) override;
     Outcome<void> overwrite(const std::string& path, const render::File& file) override;
