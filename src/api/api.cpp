@@ -278,6 +278,10 @@ void Api::end_orphaned_streams() {
     service_->end_orphaned_streams();
 }
 
+void Api::end_uses_of_token(std::string_view token_id) {
+    service_->end_uses_of_token(token_id);
+}
+
 void Api::close_streams() {
     service_->close_streams();
 }

@@ -57,6 +57,12 @@ struct Options {
     /// The user of the daemon and root may do everything.
     std::vector<Scope> socket_scopes{};
     std::uint32_t daemon_user = 0;
+    /// Where those two must run for that. Elsewhere they are users like any other.
+    enum class SocketAdmins : std::uint8_t {
+        host,
+        container,  ///< In the daemon's PID namespace, or in one below it.
+    };
+    SocketAdmins socket_admins = SocketAdmins::host;
 
     /// Where the daemon answers DNS questions. Empty: nowhere.
     struct Dns {
@@ -112,6 +118,9 @@ public:
 
     /// Ends the streams of overlays that no longer exist, without waiting for their heartbeat.
     void end_orphaned_streams();
+
+    /// Ends the streams, sessions and logins of a token whose secret is no longer valid.
+    void end_uses_of_token(std::string_view token_id);
 
     /// Ends all streams with the reason "shutting_down", and refuses new ones.
     void close_streams();

@@ -31,7 +31,7 @@ control::Registrar registrar_of(const Call& call) {
     if (peer) by.applicant.user = peer->uid;
     by.address = sender_address(call.request);
     by.applicant.token = call.caller.token_id();
-    if (call.caller.token) by.names = call.caller.token->services;
+    by.names = call.caller.limits().services;
     return by;
 }
 

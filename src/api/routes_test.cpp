@@ -284,8 +284,9 @@ TEST(Routes, a_limited_token_removes_nothing_of_others) {
         // The fake has no instances: the keeper's tests of rights cover `Removes::instance`.
         if (!concerns_others(route) && removal_of(route.operation).what != Removes::key) continue;
         Bench bench;
-        const auto made = bench.tokens.book.create("", {Scope::read, Scope::publish}, {"*"}, {"db"},
-                                                   {.keys = {"db/"}});
+        const auto made = bench.tokens.book.create(
+            "", {Scope::read, Scope::publish}, {"*"},
+            {.services = std::vector<std::string>{"db"}, .keys = std::vector<std::string>{"db/"}});
         EXPECT_EQ(status_of(*ask_as(bench, made.value().token, route)), 403) << route.operation;
     }
 }

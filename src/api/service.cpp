@@ -131,6 +131,11 @@ void Service::end_streams_of_token(std::string_view token_id) {
     }
 }
 
+void Service::end_uses_of_token(std::string_view token_id) {
+    end_streams_of_token(token_id);
+    for (const std::string& login : logins_.end_of_giver(token_id)) end_streams_of_token(login);
+}
+
 void Service::end_orphaned_streams() {
     for (const auto& stream : streams_) {
         const bool has_overlay = !stream->overlay().empty();

@@ -83,6 +83,8 @@ public:
     [[nodiscard]] Checked<void> check_room_for_stream() const;
     void add_stream(Instant now, std::shared_ptr<Stream> stream);
     void end_streams_of_token(std::string_view token_id);
+    /// For a token that is no longer valid: ends its streams, its logins, and their streams.
+    void end_uses_of_token(std::string_view token_id);
     /// Ends those whose overlay is gone.
     void end_orphaned_streams();
     void close_streams();

@@ -8,14 +8,24 @@
 
 namespace grapevine::control {
 
-Outcome<void> Remit::permit_service(std::string_view name) const {
+namespace {
+
+std::string describe_service_limit(const std::vector<std::string>& services) {
+    if (services.empty()) return "this token may change no service";
+    return fmt::format("this token may change only the services {}", fmt::join(services, ", "));
+}
+
+}  // namespace
+
+Outcome<void> permit_service(const Allowed& services, std::string_view name) {
     const auto fits = [name](const std::string& pattern) { return fits_pattern(name, pattern); };
-    if (!services.empty() && std::ranges::none_of(services, fits)) {
-        return refuse(
-            Refusal::Code::forbidden,
-            fmt::format("this token may change only the services {}", fmt::join(services, ", ")),
-            fmt::format("use one that includes '{}'", name));
-    }
+    if (!services || std::ranges::any_of(*services, fits)) return {};
+    return refuse(Refusal::Code::forbidden, describe_service_limit(*services),
+                  fmt::format("use a token whose --service includes '{}'", name), "service");
+}
+
+Outcome<void> Remit::permit_service(std::string_view name) const {
+    GV_TRY_VOID(control::permit_service(services, name));
     if (host.refusal) return std::unexpected(*host.refusal);
     const Role* const role = host.binding();
     if (role == nullptr || role->permits_service(name)) return {};
@@ -27,12 +37,10 @@ Outcome<void> Remit::permit_service(std::string_view name) const {
 }
 
 Outcome<void> Remit::permit_group() const {
-    if (!services.empty()) {
-        return refuse(
-            Refusal::Code::forbidden,
-            fmt::format("this concerns other hosts, and this token may change only the services {}",
-                        fmt::join(services, ", ")),
-            "use one that is not limited to some services");
+    if (services) {
+        return refuse(Refusal::Code::forbidden,
+                      "this concerns other hosts, and " + describe_service_limit(*services),
+                      "use a token without --service, --key-prefix and --topic");
     }
     if (host.refusal) return std::unexpected(*host.refusal);
     const Role* const role = host.binding();

@@ -5,13 +5,14 @@
 #include <vector>
 
 #include "control/admission.hpp"
+#include "control/allowed.hpp"
 
 namespace grapevine::control {
 
 /// What a request may remove or silence: only what both its token and the role of its host permit.
 /// The default permits everything. Each refusal names the one that forbids it.
 struct Remit {
-    std::vector<std::string> services{};  ///< The token's patterns; none: all.
+    Allowed services{};  ///< The token's patterns.
     OwnRole host{};
 
     /// The instances and alarms of this service, on any host.
@@ -19,5 +20,8 @@ struct Remit {
     /// Other hosts, and what holds for all members.
     [[nodiscard]] Outcome<void> permit_group() const;
 };
+
+/// Refuses a service that the patterns of a token do not include.
+[[nodiscard]] Outcome<void> permit_service(const Allowed& services, std::string_view name);
 
 }  // namespace grapevine::control

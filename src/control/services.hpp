@@ -12,6 +12,7 @@
 
 #include "base/error.hpp"
 #include "control/admission.hpp"
+#include "control/allowed.hpp"
 #include "control/consul/given.hpp"
 #include "control/limits.hpp"
 #include "control/members.hpp"
@@ -211,7 +212,7 @@ struct Registrar {
     bool is_admin = false;
     std::optional<std::int64_t> process{};  ///< The caller's, if it is known for sure.
     Applicant applicant{};
-    std::vector<std::string> names{};  ///< Patterns of the services that it may change; none: all.
+    Allowed names{};  ///< Patterns of the services that it may change.
     std::string
         address{};         ///< The IP address that the request came from, if no proxy passed it on.
     bool repeats = false;  ///< It registers again whatever the daemon has lost.

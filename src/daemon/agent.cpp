@@ -12,6 +12,7 @@
 #include <malloc.h>
 #include <optional>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -36,6 +37,7 @@
 #include "daemon/token_store.hpp"
 #include "daemon/xds_listener.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/files/tls_files.hpp"
 #include "runtime/http/http_server.hpp"
 #include "runtime/log.hpp"
 #include "runtime/memory.hpp"
@@ -97,6 +99,20 @@ Refusal lost_content(const std::string& file, const Config& next) {
             "restore the file, or write only the line [overlay] into it to leave all its "
             "overlays"};
 }
+
+/// From there the daemon sees the processes of all containers, and cannot tell them from its own.
+bool is_in_first_pid_namespace() {
+    constexpr ino_t kFirstInode = 0xEFFFFFFC;  // PROC_PID_INIT_INO of Linux.
+    struct stat status{};
+    return ::stat("/proc/self/ns/pid", &status) == 0 && status.st_ino == kFirstInode;
+}
+
+/// What a reload has read from the files that the configuration names.
+struct Secrets {
+    std::string metrics_token;
+    std::string client_token;
+    std::optional<SettingsJson> old_settings{};
+};
 
 void configure_log(const LogConfig& config) {
     const auto level = runtime::log::parse_level(config.level);
@@ -189,6 +205,7 @@ private:
     Outcome<void> open_api() {
         GV_TRY_VOID(check_rings(config_));
         tokens_ = GV_TRY(open_token_book(store_, config_.http.token_file));
+        token_in_file_ = read_token_file(config_.http.token_file).value_or("");
         metrics_token_ = GV_TRY(read_metrics_token(config_.http.metrics_token_file));
         tokens_->set_client_token(GV_TRY(read_client_token(config_.http)));
         api::Options options;
@@ -215,6 +232,8 @@ private:
         options.allowed_hosts = config_.http.host_names;
         options.origins = config_.http.origins;
         options.daemon_user = ::geteuid();
+        if (config_.http.has_admins_only_in_container)
+            options.socket_admins = api::Options::SocketAdmins::container;
         if (!config_.http.socket_group.empty()) {
             for (const std::string& scope : config_.http.socket_scopes) {
                 options.socket_scopes.push_back(scope == "read" ? api::Scope::read
@@ -323,6 +342,12 @@ private:
     Outcome<void> open_socket() {
         const HttpConfig& http = config_.http;
         if (http.socket.empty()) return {};
+        if (http.has_admins_only_in_container && is_in_first_pid_namespace()) {
+            return refuse(Refusal::Code::invalid,
+                          "is \"container\", but this daemon runs among the processes of the host",
+                          "run its container without hostPID or --pid=host, or remove the setting",
+                          "http.socket_admins");
+        }
         const auto opened = server_->listen_locally({http.socket, http.socket_group});
         has_socket_ = opened.has_value();
         if (opened || http.is_socket_required) return opened;
@@ -429,13 +454,75 @@ private:
         return {};
     }
 
-    /// Applies what concerns the log and the HTTP server.
+    [[nodiscard]] bool is_token_file_gone() const {
+        std::error_code unknown;
+        return !std::filesystem::exists(config_.http.token_file, unknown);
+    }
+
+    /// The daemon writes this file, and never takes a token from it. Whoever has put another secret
+    /// there must learn that the old one is still valid.
+    [[nodiscard]] Outcome<void> check_token_file() const {
+        if (is_token_file_gone()) return {};
+        const std::string token = read_token_file(config_.http.token_file).value_or("");
+        if (token == token_in_file_ || tokens_->recognise(token) != nullptr) return {};
+        return refuse(
+            Refusal::Code::invalid,
+            fmt::format("{} holds no token of this daemon, and the old token is still valid",
+                        config_.http.token_file),
+            "to replace that token, remove the file and restart the daemon", "http.token_file");
+    }
+
+    [[nodiscard]] bool keeps_tls_files(const HttpConfig& next) const {
+        return !next.tls_certificate.empty() &&
+               next.tls_certificate == config_.http.tls_certificate &&
+               next.tls_key == config_.http.tls_key;
+    }
+
+    /// Changes nothing.
+    [[nodiscard]] Outcome<Secrets> read_secrets(const HttpConfig& next) const {
+        Secrets secrets;
+        secrets.metrics_token = GV_TRY(read_metrics_token(next.metrics_token_file));
+        secrets.client_token = GV_TRY(read_client_token(next));
+        GV_TRY_VOID(check_token_file());
+        if (!next.tls_certificate.empty())
+            GV_TRY_VOID(runtime::check_tls_files(next.tls_certificate, next.tls_key));
+        if (old_rest_) secrets.old_settings = GV_TRY(old_rest_->read_again());
+        return secrets;
+    }
+
+    void use_secrets(const Secrets& secrets, const HttpConfig& next, control::ReloadView& view) {
+        metrics_token_ = secrets.metrics_token;
+        if (tokens_->set_client_token(secrets.client_token)) {
+            runtime::log::info("audit", "the old secret of http.client_token is no longer valid");
+            api_->end_uses_of_token(api::TokenBook::kClientTokenId);
+            if (consul_) consul_->check_tokens();
+        }
+        // These fail only if a file has changed since it was read.
+        const auto note = [&view](const Outcome<void>& outcome) {
+            if (outcome) return;
+            runtime::log::error("config", "{}", describe(outcome.error()));
+            view.problems.push_back(outcome.error());
+        };
+        if (keeps_tls_files(next)) note(server_->reload_tls());
+        if (secrets.old_settings) note(old_rest_->apply(*secrets.old_settings));
+
+        const auto needs_restart = [&keys = view.keys_needing_restart](const char* key) {
+            if (std::ranges::count(keys, key) == 0) keys.emplace_back(key);
+        };
+        if (is_token_file_gone()) needs_restart("http.token_file");
+        if (secrets.old_settings && old_rest_->needs_restart_for(*secrets.old_settings))
+            needs_restart("gossiperl.settings");
+    }
+
+    /// Applies what concerns the log and the HTTP servers.
     Host::NextConfig read_config_again() {
         auto next = load_config(config_.sources);
         if (next && !next->has_file_content && !filled_file_.empty())
             next = std::unexpected(std::vector{lost_content(filled_file_, *next)});
         if (const auto checked = next ? check_rings(*next) : Outcome<void>(); !checked)
             next = std::unexpected(std::vector{checked.error()});
+        const auto secrets = next ? read_secrets(next->http) : Outcome<Secrets>();
+        if (!secrets) next = std::unexpected(std::vector{secrets.error()});
         if (!next) {
             for (const Refusal& refusal : next.error()) {
                 runtime::log::error("config", "not reloaded: {}", describe(refusal));
@@ -444,22 +531,11 @@ private:
         }
         if (next->has_file_content) filled_file_ = next->config_file;
         control::ReloadView view{.keys_needing_restart = keys_needing_restart(config_, *next)};
+        use_secrets(*secrets, next->http, view);
         for (const std::string& key : view.keys_needing_restart) {
             runtime::log::warn("config", "{} has changed and takes effect at the next start", key);
         }
         configure_log(next->log);
-        if (auto token = read_metrics_token(next->http.metrics_token_file)) {
-            metrics_token_ = *std::move(token);
-        } else {
-            runtime::log::error("config", "{}", describe(token.error()));
-            view.problems.push_back(token.error());
-        }
-        if (server_ && !config_.http.tls_certificate.empty()) {
-            if (auto outcome = server_->reload_tls(); !outcome) {
-                runtime::log::error("config", "{}", describe(outcome.error()));
-                view.problems.push_back(outcome.error());
-            }
-        }
         runtime::log::info("agent", "configuration read again");
         return {*std::move(next), std::move(view)};
     }
@@ -532,6 +608,7 @@ private:
     runtime::ServiceManager& manager_;
     StartPatience& patience_;
     std::unique_ptr<api::TokenBook> tokens_;
+    std::string token_in_file_;  ///< The content of `http.token_file` at the start.
     std::string metrics_token_;
     std::unique_ptr<api::Api> api_;
     std::unique_ptr<OldRest> old_rest_;

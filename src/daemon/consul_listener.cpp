@@ -29,8 +29,10 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
     };
     options.on_due = [self] { self->timer_.arm(self->loop_.now()); };
     options.defer = [&loop](std::function<void()> step) { loop.post_yielding(std::move(step)); };
-    if (config.consul.anonymous != "refused") options.anonymous.push_back(api::Scope::read);
-    if (config.consul.anonymous == "publish") options.anonymous.push_back(api::Scope::publish);
+    using api::consul::Anonymous;
+    if (config.consul.anonymous == "services") options.anonymous = Anonymous::services;
+    if (config.consul.anonymous == "read") options.anonymous = Anonymous::read;
+    if (config.consul.anonymous == "publish") options.anonymous = Anonymous::publish;
     options.are_zones_datacenters = config.consul.datacenters == "zones";
     options.allowed_hosts = config.http.host_names;
     // A fifth of the connections is left for registrations and the reports of checks.

@@ -23,6 +23,8 @@ public:
     /// The first address.
     [[nodiscard]] const Endpoint& bound() const { return server_->bound(); }
     void add_counters(Host::Counters& counters) const;
+    /// Refuses the waiting requests whose token is no longer valid.
+    void check_tokens() { api_->check_tokens(); }
     /// Accepts no more connections, and refuses the requests that wait.
     void stop();
 

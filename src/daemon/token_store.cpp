@@ -1,6 +1,7 @@
 #include "daemon/token_store.hpp"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fmt/core.h>
 #include <utility>
@@ -24,9 +25,14 @@ const std::string kLoginKey = "all";
 constexpr std::string_view kRootName = "root";
 constexpr std::size_t kTextMax = 4096;
 constexpr std::size_t kScopesMax = 3;
-/// In the place of the number of scopes: keys and topics follow, and then that number.
-constexpr std::uint64_t kLimitsMark = 127;
+/// In the place of the number of scopes: prefixes of keys and topics follow, and then that number.
+/// Services are at the end of such a row. Each of these lists is empty if it is no limit.
+constexpr std::uint64_t kListsMark = 127;
+/// In the same place: each list of `kStoredLimits` follows, after a byte that says if it exists.
+constexpr std::uint64_t kLimitsMark = 126;
 static_assert(kLimitsMark > kScopesMax);
+constexpr std::array kStoredLimits = {&api::WriteLimits::services, &api::WriteLimits::keys,
+                                      &api::WriteLimits::topics, &api::WriteLimits::record_keys};
 
 void write_token_list(Writer& writer, const std::vector<std::string>& texts) {
     writer.varint(texts.size());
@@ -42,21 +48,25 @@ Result<std::vector<std::string>> read_token_list(Reader& reader, std::string_vie
     return texts;
 }
 
+control::Allowed unless_empty(std::vector<std::string> list) {
+    return list.empty() ? std::nullopt : control::Allowed(std::move(list));
+}
+
 Bytes encode(const api::TokenEntry& entry) {
     Bytes bytes;
     Writer writer(bytes);
     writer.sized_text(entry.hash);
     writer.sized_text(entry.name);
     writer.integer(static_cast<std::uint64_t>(entry.created_at.unix_ms));
-    if (!entry.limits.is_empty()) {
-        writer.varint(kLimitsMark);
-        write_token_list(writer, entry.limits.keys);
-        write_token_list(writer, entry.limits.topics);
+    writer.varint(kLimitsMark);
+    for (const auto member : kStoredLimits) {
+        const control::Allowed& list = entry.limits.*member;
+        writer.integer(static_cast<std::uint8_t>(list.has_value()));
+        if (list) write_token_list(writer, *list);
     }
     writer.varint(entry.scopes.size());
     for (const api::Scope scope : entry.scopes) writer.integer(static_cast<std::uint8_t>(scope));
     write_token_list(writer, entry.overlays);
-    for (const std::string& service : entry.services) writer.sized_text(service);
     return bytes;
 }
 
@@ -70,8 +80,14 @@ Result<api::TokenEntry> decode(const std::string& id, ByteView bytes) {
         static_cast<std::int64_t>(GV_TRY(reader.integer<std::uint64_t>("token.created")));
     auto scopes = GV_TRY(reader.varint("token.scopes"));
     if (scopes == kLimitsMark) {
-        entry.limits.keys = GV_TRY(read_token_list(reader, "token.keys"));
-        entry.limits.topics = GV_TRY(read_token_list(reader, "token.topics"));
+        for (const auto member : kStoredLimits) {
+            if (GV_TRY(reader.integer<std::uint8_t>("token.limited")) != 0)
+                entry.limits.*member = GV_TRY(read_token_list(reader, "token.limit"));
+        }
+        scopes = GV_TRY(reader.varint("token.scopes"));
+    } else if (scopes == kListsMark) {
+        entry.limits.keys = unless_empty(GV_TRY(read_token_list(reader, "token.keys")));
+        entry.limits.topics = unless_empty(GV_TRY(read_token_list(reader, "token.topics")));
         scopes = GV_TRY(reader.varint("token.scopes"));
     }
     if (scopes > kScopesMax) {
@@ -85,8 +101,10 @@ Result<api::TokenEntry> decode(const std::string& id, ByteView bytes) {
         entry.scopes.push_back(static_cast<api::Scope>(scope));
     }
     entry.overlays = GV_TRY(read_token_list(reader, "token.overlays"));
+    std::vector<std::string> services;
     while (!reader.at_end())
-        entry.services.push_back(GV_TRY(reader.sized_text(kTextMax, "token.service")));
+        services.push_back(GV_TRY(reader.sized_text(kTextMax, "token.service")));
+    if (!services.empty()) entry.limits.services = std::move(services);
     return entry;
 }
 

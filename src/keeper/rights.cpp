@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <utility>
 
 #include "base/subnet.hpp"
 #include "base/text.hpp"
-#include "control/member_filter.hpp"
+#include "control/remit.hpp"
 
 namespace grapevine::keeper {
 namespace {
@@ -51,20 +50,9 @@ std::unexpected<Refusal> forbidden(std::string field, std::string message, std::
         Refusal{Refusal::Code::forbidden, std::move(message), std::move(cure), std::move(field)});
 }
 
-Outcome<void> check_name(const std::string& name, const control::Registrar& by) {
-    const auto fits = [&](const std::string& pattern) {
-        return control::fits_pattern(name, pattern);
-    };
-    if (by.names.empty() || std::ranges::any_of(by.names, fits)) return {};
-    return forbidden(
-        "service",
-        fmt::format("this token may change only the services {}", fmt::join(by.names, ", ")),
-        fmt::format("use one that includes '{}'", name));
-}
-
 Outcome<void> check_act(const service::LocalServices& local, const service::Registration& held,
                         const control::Registrar& by, control::ServiceAct act) {
-    GV_TRY_VOID(check_name(held.spec.name, by));
+    GV_TRY_VOID(control::permit_service(by.names, held.spec.name));
     if (by.is_admin || act == control::ServiceAct::touch) return {};
     const bool is_its_user = held.by.user && held.by.user == by.applicant.user;
     if (act == control::ServiceAct::ask_to_end) {
@@ -88,7 +76,7 @@ Outcome<void> check_rights(const service::LocalServices& local, const std::strin
                            const control::Registrar& by, control::ServiceAct act) {
     const std::vector<std::string> ids = local.ids_of(id);
     // Only the drain of an instance that is gone is left, and its name is not known.
-    if (ids.empty()) return check_name(id, by);
+    if (ids.empty()) return control::permit_service(by.names, id);
     for (const std::string& each : ids) {
         GV_TRY_VOID(check_act(local, *local.find(each), by, act));
         // The others are meant only by a drain or a report.
@@ -99,11 +87,11 @@ Outcome<void> check_rights(const service::LocalServices& local, const std::strin
 
 Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpec& spec,
                            const control::Registrar& by, const CheckScope& scope) {
-    if (spec.is_host_check && !by.names.empty()) {
+    if (spec.is_host_check && by.names) {
         return forbidden("checks", "a check of the host concerns all its services",
-                         "give it a ServiceID, or use a token that is not limited to services");
+                         "give it a ServiceID, or use a token without limits");
     }
-    GV_TRY_VOID(check_name(spec.name, by));
+    GV_TRY_VOID(control::permit_service(by.names, spec.name));
     if (const service::Registration* const held = local.find(spec.id))
         GV_TRY_VOID(check_act(local, *held, by, control::ServiceAct::replace));
     if (has_check(spec, control::CheckType::script)) {

@@ -108,11 +108,15 @@ std::optional<Caller> local_caller(const Request& request, const Options& option
     if (options.anonymous == Options::Anonymous::loopback) return Caller{std::nullopt, true};
     if (!request.local_peer) return std::nullopt;
     const std::uint32_t user = request.local_peer->uid;
-    if (user == 0 || user == options.daemon_user) return Caller{std::nullopt, true};
+    const bool is_outside =
+        options.socket_admins == Options::SocketAdmins::container && request.local_peer->pid == 0;
+    if (!is_outside && (user == 0 || user == options.daemon_user))
+        return Caller{std::nullopt, true};
     if (options.socket_scopes.empty()) return std::nullopt;
     TokenEntry entry;
     entry.id = fmt::format("user-{}", user);
-    entry.name = fmt::format("user {} of the socket", user);
+    entry.name = fmt::format("user {} of the socket{}", user,
+                             is_outside ? ", outside the daemon's container," : "");
     entry.scopes = options.socket_scopes;
     entry.overlays = {"*"};
     return Caller{std::move(entry), false};
@@ -195,6 +199,7 @@ bool is_forwarded(const Request& request) {
 std::string local_rules_of(const Options& options) {
     std::string rules = options.anonymous == Options::Anonymous::loopback ? "loopback" : "socket";
     for (const Scope scope : options.socket_scopes) rules += fmt::format(" {}", to_string(scope));
+    if (options.socket_admins == Options::SocketAdmins::container) rules += " container";
     return rules;
 }
 

@@ -152,6 +152,23 @@ TEST(SocketAccess, the_daemons_user_and_root_may_do_everything_without_a_token) 
     EXPECT_EQ(bench.ask_as_user(kMember, "GET", "/metrics")->response->status, 200);
 }
 
+TEST(SocketAccess, in_another_container_root_and_the_daemons_user_are_like_any_user) {
+    using Admins = Options::SocketAdmins;
+    for (const Admins admins : {Admins::host, Admins::container}) {
+        SocketBench bench({.socket_scopes = {Scope::read}, .socket_admins = admins});
+        for (const std::uint32_t user : {0U, kDaemon}) {
+            const auto status_outside = [&](const char* target) {
+                Request request = Bench::make("GET", target);
+                request.local_peer = LocalPeer{0, user, user};
+                return bench.send(std::move(request))->response->status;
+            };
+            EXPECT_EQ(status_outside("/v1/info"), 200);
+            EXPECT_EQ(status_outside("/v1/tokens"), admins == Admins::host ? 200 : 403);
+            EXPECT_EQ(bench.ask_as_user(user, "GET", "/v1/tokens")->response->status, 200);
+        }
+    }
+}
+
 TEST(SocketAccess, others_have_the_scopes_of_the_configuration) {
     SocketBench bench({.socket_scopes = {Scope::read}});
     EXPECT_EQ(bench.ask_as_user(kMember, "GET", "/v1/info")->response->status, 200);

@@ -67,7 +67,6 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     login.entry.name = "page";
     login.entry.scopes = std::move(offered->rights.scopes);
     login.entry.overlays = std::move(offered->rights.overlays);
-    login.entry.services = std::move(offered->rights.services);
     login.entry.limits = std::move(offered->rights.limits);
     login.entry.created_at = environment_.wall_now();
     Instant until = now + kLoginLife;

@@ -32,7 +32,6 @@ public:
         std::vector<std::string> overlays;  ///< As in a TokenEntry.
         /// Id of the token or login that granted them; empty for a request without a token.
         std::string giver{};
-        std::vector<std::string> services{};  ///< As in a TokenEntry.
         WriteLimits limits{};
     };
     struct Login {

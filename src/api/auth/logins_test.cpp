@@ -153,7 +153,11 @@ struct Restarting {
     }
     std::string new_token_id() { return book->create("", {Scope::read}, {"*"})->entry.id; }
     Logins::Login enter(const std::string& giver) {
-        return *logins->redeem({}, logins->offer({}, {{Scope::read}, {"a"}, giver, {"web"}}));
+        return *logins->redeem({}, logins->offer({}, {{Scope::read},
+                                                      {"a"},
+                                                      giver,
+                                                      {.services = std::vector<std::string>{"web"},
+                                                       .keys = std::vector<std::string>()}}));
     }
     [[nodiscard]] bool knows(const Logins::Login& login, Duration after = {}) const {
         return logins->recognise(Instant{} + after, login.token) != nullptr;

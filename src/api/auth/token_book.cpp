@@ -7,7 +7,6 @@
 #include "api/limits.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
-#include "control/services.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -57,21 +56,21 @@ Outcome<void> check_overlays(const std::vector<std::string>& overlays) {
     return {};
 }
 
-Outcome<void> check_services(const std::vector<std::string>& services,
-                             const std::vector<Scope>& scopes) {
-    if (!services.empty() && std::ranges::count(scopes, Scope::admin) > 0) {
-        return refuse(Refusal::Code::invalid, "an administrator can change every service",
-                      "give the scope publish in the place of admin", "services");
+Outcome<void> check_limits_have_effect(const WriteLimits& named, const std::vector<Scope>& scopes) {
+    if (!named.is_limited()) return {};
+    const std::string_view field = named.services ? "services" : named.keys ? "keys" : "topics";
+    if (std::ranges::count(scopes, Scope::admin) > 0) {
+        return refuse(Refusal::Code::invalid,
+                      "an administrator can change every service, key and topic",
+                      "give the scope publish in the place of admin", field);
     }
-    for (const std::string& pattern : services) {
-        control::ServiceSpec example{.id = "example", .name = pattern};
-        std::ranges::replace(example.name, '*', 'x');
-        if (const auto valid = control::completed(std::move(example)); !valid) {
-            return refuse(Refusal::Code::invalid, valid.error().message,
-                          "give names of services; a star stands for any letters", "services");
-        }
-    }
-    return {};
+    if (std::ranges::count(scopes, Scope::publish) > 0) return {};
+    return refuse(
+        Refusal::Code::invalid,
+        "limits only writing, and a token with the scope read can read all of its overlays",
+        "leave the limit out, or add the scope publish; to hide data from a reader, keep "
+        "it in another overlay",
+        field);
 }
 
 }  // namespace
@@ -112,8 +111,7 @@ TokenBook::TokenBook(Environment environment, std::vector<TokenEntry> entries)
 
 Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scope> scopes,
                                               std::vector<std::string> overlays,
-                                              std::vector<std::string> services,
-                                              WriteLimits limits) {
+                                              const WriteLimits& named) {
     if (scopes.empty()) {
         return refuse(Refusal::Code::invalid, "no scope is given",
                       "give some of read, publish, admin", "scopes");
@@ -122,13 +120,8 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
     scopes.erase(std::ranges::unique(scopes).begin(), scopes.end());
     GV_TRY_VOID(check_token_name(name));
     GV_TRY_VOID(check_overlays(overlays));
-    GV_TRY_VOID(check_services(services, scopes));
-    if (!limits.is_empty() && std::ranges::count(scopes, Scope::admin) > 0) {
-        return refuse(Refusal::Code::invalid, "an administrator can use every key and topic",
-                      "give the scope publish in the place of admin",
-                      limits.keys.empty() ? "topics" : "keys");
-    }
-    GV_TRY_VOID(limits.check());
+    GV_TRY_VOID(check_limits_have_effect(named, scopes));
+    WriteLimits limits = GV_TRY(named.completed());
     if (entries_.size() >= kTokensMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("there are {} tokens", entries_.size()),
@@ -142,7 +135,6 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
     created.entry.name = std::move(name);
     created.entry.scopes = std::move(scopes);
     created.entry.overlays = std::move(overlays);
-    created.entry.services = std::move(services);
     created.entry.limits = std::move(limits);
     // Entries are in order of creation even if the clock of the host was set back.
     created.entry.created_at = environment_.wall_now();
@@ -173,14 +165,17 @@ Outcome<void> TokenBook::erase(const std::string& id) {
     return {};
 }
 
-void TokenBook::set_client_token(std::string_view secret) {
-    if (secret.empty()) return client_token_.reset();
+bool TokenBook::set_client_token(std::string_view secret) {
+    const bool replaces = client_token_ && client_token_->hash != environment_.hash(secret);
+    client_token_.reset();
+    if (secret.empty()) return replaces;
     client_token_ = TokenEntry{.id = std::string(kClientTokenId),
                                .hash = environment_.hash(secret),
                                .name = "http.client_token",
                                .scopes = {Scope::read, Scope::publish},
                                .overlays = {"*"},
                                .created_at = environment_.wall_now()};
+    return replaces;
 }
 
 const TokenEntry* TokenBook::recognise(std::string_view token) const {

@@ -33,8 +33,6 @@ struct TokenEntry {
     std::vector<Scope> scopes;
     std::vector<std::string> overlays;  ///< Names, or the single "*" for all.
     WallTime created_at;
-    /// Patterns of the names of the services that it may change; none: all.
-    std::vector<std::string> services{};
     WriteLimits limits{};
 
     [[nodiscard]] bool has_scope(Scope scope) const;
@@ -86,13 +84,12 @@ public:
     TokenBook(Environment environment, std::vector<TokenEntry> entries);
 
     /// Refuses: no scope, an empty, overlong or unprintable name, no overlay, "*" beside others,
-    /// invalid limits, services or limits for an administrator, `kTokensMax` entries, and what
-    /// `save` refuses. The daemon makes the first one ("root": admin on "*") when the book is
-    /// empty.
+    /// limits for an administrator or without the scope publish, `kTokensMax` entries, and what
+    /// `save` and `named.completed()` refuse. The daemon makes the first one ("root": admin on "*")
+    /// when the book is empty.
     [[nodiscard]] Outcome<Created> create(std::string name, std::vector<Scope> scopes,
                                           std::vector<std::string> overlays,
-                                          std::vector<std::string> services = {},
-                                          WriteLimits limits = {});
+                                          const WriteLimits& named = {});
 
     /// Refuses an unknown id. Also refuses the last token that is admin on all overlays, because
     /// without one no token can be created.
@@ -101,8 +98,8 @@ public:
     /// The id of the token that the configuration gives.
     static constexpr std::string_view kClientTokenId = "client";
     /// Also recognises this secret, which may read and publish on all overlays. It is neither
-    /// stored nor listed. An empty one sets none.
-    void set_client_token(std::string_view secret);
+    /// stored nor listed. An empty one sets none. Returns whether another secret was valid before.
+    bool set_client_token(std::string_view secret);
 
     /// The entry of this token, or null. Valid until the next `create` or `erase`.
     [[nodiscard]] const TokenEntry* recognise(std::string_view token) const;

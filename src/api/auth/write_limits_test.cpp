@@ -1,10 +1,12 @@
 #include "api/auth/write_limits.hpp"
 
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 
 #include "api/consul/testing.hpp"
 #include "api/testing/bench.hpp"
 #include "base/json.hpp"
+#include "control/remit.hpp"
 
 namespace grapevine::api::testing::write_limits_test {
 namespace {
@@ -85,8 +87,53 @@ TEST(WriteLimits, a_limit_that_would_not_work_is_refused) {
          {R"({"scopes":["admin"],"keys":["a"]})", R"({"scopes":["admin"],"topics":["a"]})",
           R"({"scopes":["publish"],"keys":[]})", R"({"scopes":["publish"],"topics":[]})",
           R"({"scopes":["publish"],"keys":[""]})", R"({"scopes":["publish"],"keys":["a*"]})",
+          R"({"scopes":["publish"],"services":[]})", R"({"scopes":["admin"],"services":["a"]})",
+          R"({"scopes":["read"],"services":["a"]})", R"({"scopes":["read"],"keys":["a"]})",
+          R"({"scopes":["read"],"topics":["order.>"]})",
+          R"({"scopes":["publish"],"services":["a","*"]})",
+          R"({"scopes":["publish"],"keys":["a","*"]})",
+          R"({"scopes":["publish"],"topics":["a",">"]})",
           R"({"scopes":["publish"],"topics":["a*"]})"}) {
         EXPECT_EQ(bench.ask("POST", "/v1/tokens", body)->response->status, 400) << body;
+    }
+}
+
+TEST(WriteLimits, a_token_with_one_limit_writes_only_that_kind_and_each_has_a_spelling_for_all) {
+    struct Write {
+        std::string kind, method, path, body;
+    };
+    const std::vector<Write> writes = {
+        {"keys", "PUT", "state/web", R"({"value":"1"})"},
+        {"keys", "POST", "state", R"({"values":{"web":"1"}})"},
+        {"keys", "DELETE", "state/web", ""},
+        {"keys", "PUT", "record/web", R"({"value":"1"})"},
+        {"keys", "DELETE", "record/web", ""},
+        {"keys", "PUT", "summary/values/web", R"({"value":"1"})"},
+        {"keys", "DELETE", "summary/values/web", ""},
+        {"topics", "POST", "events", R"({"topic":"web","payload":""})"},
+        {"topics", "POST", "queries", R"({"name":"web"})"},
+        {"topics", "GET", "queries/serve?name=web", ""},
+        {"topics", "POST", "queries/1/answer", R"({"payload":""})"},
+        {"topics", "PUT", "sessions/s/handlers/h", R"({"name":"web"})"},
+        {"topics", "PUT", "sessions/s/wills/w", R"({"topic":"web","payload":""})"},
+    };
+    using Limit = std::pair<std::string, std::string>;
+    for (const auto& [kind, entry] :
+         {Limit("services", "web"), Limit("keys", "web"), Limit("topics", "web"),
+          Limit("keys", "*"), Limit("topics", ">"), Limit("services", "*")}) {
+        Limited bench;
+        bench.token = field_of(
+            bench.ask("POST", "/v1/tokens",
+                      fmt::format(R"({{"scopes":["read","publish"],"{}":["{}"]}})", kind, entry)),
+            "token");
+        for (const Write& write : writes) {
+            EXPECT_EQ(bench.status(write.method, write.path, write.body) == 403, write.kind != kind)
+                << kind << " " << entry << ": " << write.method << " " << write.path;
+        }
+        const control::Allowed& services =
+            bench.tokens.book.recognise(bench.token)->limits.services;
+        EXPECT_EQ(control::permit_service(services, "web").has_value(), kind == "services");
+        EXPECT_FALSE(control::Remit{services}.permit_group());
     }
 }
 
@@ -94,17 +141,17 @@ TEST(WriteLimits, the_lists_are_bounded) {
     for (const std::size_t more : {0U, 1U}) {
         for (const WriteLimits& limits :
              {WriteLimits{.keys = Texts(kTokenKeysMax + more, "a")},
-              WriteLimits{.keys = {std::string(kTokenKeyPrefixBytesMax + more, 'a')}},
+              WriteLimits{.keys = Texts{std::string(kTokenKeyPrefixBytesMax + more, 'a')}},
               WriteLimits{.topics = Texts(kTokenTopicsMax + more, "a")}}) {
-            EXPECT_EQ(limits.check().has_value(), more == 0);
+            EXPECT_EQ(limits.completed().has_value(), more == 0);
         }
     }
 }
 
 TEST(WriteLimits, they_apply_to_clients_of_consul) {
     consul::testing::Bench bench;
-    const auto made = bench.tokens.book.create("", {Scope::read, Scope::publish}, {"*"}, {},
-                                               {.keys = {"web/"}, .topics = {"web.>"}});
+    const auto made = bench.tokens.book.create("", {Scope::read, Scope::publish}, {"*"},
+                                               {.keys = Texts{"web/"}, .topics = Texts{"web.>"}});
     const auto status = [&](const char* method, const char* path) {
         return bench.send(bench.make(method, path, made->token))->response->status;
     };
@@ -119,6 +166,22 @@ TEST(WriteLimits, they_apply_to_clients_of_consul) {
     EXPECT_EQ(bench.daemon.map.values, before);
     EXPECT_EQ(status("DELETE", "kv/web/?recurse"), 200);
     EXPECT_EQ(bench.daemon.map.values.size(), 1U);
+}
+
+TEST(ConsulWithoutToken, services_and_members_are_open_and_keys_and_events_are_forbidden) {
+    consul::testing::Bench bench(consul::Anonymous::services);
+    for (const char* token : {"", "one-of-consul"}) {
+        const auto get = [&](const char* path) {
+            return bench.send(bench.make("GET", path, token))->response.value();
+        };
+        for (const char* path : {"catalog/services", "health/service/web", "catalog/nodes"})
+            EXPECT_EQ(get(path).status, 200) << path;
+        for (const char* path :
+             {"kv/a", "kv/?keys", "kv/?recurse", "kv/a?index=1&wait=5s", "event/list"}) {
+            EXPECT_EQ(get(path).status, 403) << path;
+            EXPECT_TRUE(get(path).body.contains(R"(consul.anonymous = "read")")) << path;
+        }
+    }
 }
 
 }  // namespace

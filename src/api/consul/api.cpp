@@ -59,6 +59,14 @@ Attempt<Sender> sender_of(const Request& request, const Query& query, const Opti
     return sender;
 }
 
+/// The lowest setting that allows a request without a token, and its spelling.
+std::pair<Anonymous, std::string_view> anonymous_level_of(const Query& query) {
+    if (!query.is_read()) return {Anonymous::publish, "publish"};
+    const Follows follows = query.route->follows;
+    if (follows == Follows::keys || follows == Follows::events) return {Anonymous::read, "read"};
+    return {Anonymous::services, "services"};
+}
+
 std::optional<AuditLog::Kind> audit_kind_of(const Route& route) {
     if (route.method == "DELETE") return AuditLog::Kind::key_deletion;
     if (route.path.contains("/deregister")) return AuditLog::Kind::deregistration;
@@ -117,26 +125,30 @@ struct Api::State {
         const Sender& sender = pending.sender;
         const TokenEntry* const token =
             sender.token.empty() ? nullptr : tokens.recognise(sender.token);
+        const auto [level, setting] = anonymous_level_of(pending.query);
         // Programs keep sending their token of Consul. One that was valid when the request began
         // has been deleted since.
         if (token == nullptr && !sender.had_valid_token && sender.is_on_this_host &&
-            std::ranges::count(options.anonymous, scope) > 0)
+            options.anonymous >= level)
             return control::Registrar();
         if (sender.token.empty()) {
             return denied(
                 fmt::format("this needs a token of Grapevine with the scope {}", to_string(scope)),
                 sender.is_on_this_host
-                    ? fmt::format("set CONSUL_HTTP_TOKEN, or consul.anonymous = \"{}\"",
-                                  to_string(scope))
+                    ? fmt::format("set CONSUL_HTTP_TOKEN, or consul.anonymous = \"{}\"", setting)
                     : "set CONSUL_HTTP_TOKEN, or ask at 127.0.0.1 without a proxy");
         }
         if (token == nullptr)
             return denied("the token is not known here",
-                          "use a token of this daemon, not one of Consul");
+                          sender.is_on_this_host && !sender.had_valid_token
+                              ? fmt::format("use a token of this daemon, not one of Consul, or set "
+                                            "consul.anonymous = \"{}\"",
+                                            setting)
+                              : "use a token of this daemon, not one of Consul");
         if (token->has_scope(scope) && token->reaches(overlay))
             return control::Registrar{.is_admin = token->has_scope(Scope::admin),
                                       .applicant = {.token = token->id},
-                                      .names = token->services,
+                                      .names = token->limits.services,
                                       .address = sender.address};
         return denied(
             fmt::format("the token does not have the scope {} on this overlay", to_string(scope)),
@@ -570,6 +582,10 @@ Instant Api::deadline() const {
     if (!state_->woken.empty()) return Instant();
     return std::min(state_->pauses.deadline(),
                     state_->deadlines.empty() ? kNever : state_->deadlines.begin()->first);
+}
+
+void Api::check_tokens() {
+    state_->wake_all();
 }
 
 void Api::close() {

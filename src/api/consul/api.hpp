@@ -17,13 +17,20 @@
 
 namespace grapevine::api::consul {
 
+/// What programs of this host may do without a token. Each includes those before it.
+enum class Anonymous : std::uint8_t {
+    refused,
+    services,  ///< Read members and services.
+    read,      ///< Read keys and events.
+    publish,
+};
+
 struct Options {
     /// The overlay that clients see as their datacenter.
     std::function<Outcome<std::string>()> overlay;
     /// A change has moved `deadline()` to now. Must not call the API.
     std::function<void()> on_due;
-    /// What programs of this host may do without a token.
-    std::vector<Scope> anonymous;
+    Anonymous anonymous = Anonymous::refused;
     std::vector<std::string> allowed_hosts;  ///< As in api::Options.
     bool are_zones_datacenters = false;
     std::size_t waiting_max = kConsulWaitingMax;
@@ -70,6 +77,8 @@ public:
     /// Answers the requests whose subject has changed, or whose time is over.
     void advance(Instant now);
     [[nodiscard]] Instant deadline() const;
+    /// Lets the next `advance` refuse the waiting requests whose token is no longer valid.
+    void check_tokens();
     /// Refuses all requests that wait.
     void close();
 

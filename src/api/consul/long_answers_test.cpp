@@ -31,7 +31,7 @@ struct LongAnswers : ::testing::Test, testing::Bench {
                 tokens.book,
                 {.overlay = [] { return Outcome<std::string>("a"); },
                  .on_due = [] {},
-                 .anonymous = {Scope::read},
+                 .anonymous = Anonymous::read,
                  .defer = [this](auto step) { steps.push_back(std::move(step)); }}};
 };
 

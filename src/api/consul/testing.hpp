@@ -66,7 +66,10 @@ struct Daemon : api::testing::FakeControl {
 
 /// The overlay is "a", with an instance of "web" on our host. This host may read without a token.
 struct Bench {
-    Bench() { services.add("web", 1).tags = {"blue"}; }
+    Bench() : Bench(Anonymous::read) {}
+    explicit Bench(Anonymous allowed) : anonymous(allowed) {
+        services.add("web", 1).tags = {"blue"};
+    }
 
     std::shared_ptr<api::testing::FakeExchange> send(Request request) {
         auto exchange = std::make_shared<api::testing::FakeExchange>();
@@ -81,6 +84,7 @@ struct Bench {
                 true};
     }
 
+    Anonymous anonymous;
     Daemon daemon;
     control::testing::ListedServices& services = *daemon.listed;
     api::testing::FakeTokens tokens;
@@ -92,7 +96,7 @@ struct Bench {
             tokens.book,
             {.overlay = [] { return Outcome<std::string>("a"); },
              .on_due = [this] { ++wakes; },
-             .anonymous = {Scope::read}}};
+             .anonymous = anonymous}};
 };
 
 }  // namespace grapevine::api::consul::testing

@@ -165,6 +165,10 @@ void Api::handle(WallTime now, Request request, std::shared_ptr<Exchange> exchan
     enter(call);
 }
 
+void Api::set_credentials(Credentials credentials) {
+    service_->environment.credentials = std::move(credentials);
+}
+
 bool Api::owns(std::string_view target) {
     const std::vector<std::string> segments = segments_of(target);
     return !segments.empty() &&

@@ -70,6 +70,8 @@ public:
     /// Answers one request. `exchange` is released when it was answered.
     void handle(WallTime now, Request request, std::shared_ptr<Exchange> exchange);
 
+    void set_credentials(Credentials credentials);
+
     /// Whether a target ("/overlays/a?x") begins with a word of this API; then `handle` answers it,
     /// possibly with 404. No path of version 1 does.
     [[nodiscard]] static bool owns(std::string_view target);

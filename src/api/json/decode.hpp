@@ -56,8 +56,7 @@ struct TokenBody {
     std::string name;
     std::vector<Scope> scopes;
     std::vector<std::string> overlays{"*"};
-    std::vector<std::string> services{};
-    WriteLimits limits{};
+    WriteLimits limits{};  ///< As they are named.
 };
 /// read, publish or admin.
 [[nodiscard]] Outcome<Scope> decode_scope(std::string_view name, std::string_view field);

@@ -278,8 +278,7 @@ Outcome<void> take_condition_report(Service& service, const Call& call) {
                               condition.cure});
     }
     // A report replaces the last one of its reporter, so a limited token could end others' alarms.
-    if (const auto& token = call.caller.token;
-        token && (!token->services.empty() || !token->limits.is_empty()))
+    if (const auto& token = call.caller.token; token && token->limits.is_limited())
         report.reporter += '\n' + token->id;
     return service.control().report_conditions(overlay, report.reporter, std::move(conditions));
 }

@@ -279,6 +279,8 @@ void handle_serve_queries(Service& service, const CallPointer& call) {
 }
 
 void handle_answer_query(Service& service, const CallPointer& call) {
+    if (const auto allowed = call->caller.limits().permit_answer(); !allowed)
+        return call->refuse(allowed.error());
     auto payload = read_answer(*call);
     if (!payload) return call->refuse(payload.error());
     if (payload->size() > kQueryAnswerBytesMax) {

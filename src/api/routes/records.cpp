@@ -71,6 +71,9 @@ void handle_get_record_key(Service& service, const CallPointer& call) {
 }
 
 void handle_set_record_key(Service& service, const CallPointer& call) {
+    if (const auto allowed = call->caller.limits().permit_record_key(call->path_value("key"));
+        !allowed)
+        return call->refuse(allowed.error());
     auto value = decode_record_value(call->body_type(), call->request.body);
     if (!value) return call->refuse(value.error());
     ask(service, call,
@@ -79,6 +82,9 @@ void handle_set_record_key(Service& service, const CallPointer& call) {
 }
 
 void handle_erase_record_key(Service& service, const CallPointer& call) {
+    if (const auto allowed = call->caller.limits().permit_record_key(call->path_value("key"));
+        !allowed)
+        return call->refuse(allowed.error());
     ask(service, call, [key = call->path_value("key")](control::NativeOverlay& overlay) {
         return overlay.erase_record(key);
     });

@@ -108,12 +108,18 @@ void set_zone_value(Service& service, const CallPointer& call, std::optional<std
 }
 
 void handle_set_zone_value(Service& service, const CallPointer& call) {
+    if (const auto allowed = call->caller.limits().permit_record_key(call->path_value("key"));
+        !allowed)
+        return call->refuse(allowed.error());
     auto value = decode_record_value(call->body_type(), call->request.body);
     if (!value) return call->refuse(value.error());
     set_zone_value(service, call, *std::move(value));
 }
 
 void handle_erase_zone_value(Service& service, const CallPointer& call) {
+    if (const auto allowed = call->caller.limits().permit_record_key(call->path_value("key"));
+        !allowed)
+        return call->refuse(allowed.error());
     set_zone_value(service, call, std::nullopt);
 }
 

@@ -47,16 +47,6 @@ void add_fields(BodyFields& from, LoginCode& body) {
     from.add("code", body.code, {"The code in the link."});
 }
 
-/// Refuses an empty list: its sender means "nothing", and the token would get everything.
-std::vector<std::string> limit_of(BodyFields& from, std::string_view field,
-                                  const std::optional<std::vector<std::string>>& given) {
-    if (given && given->empty()) {
-        from.check(refuse(Refusal::Code::invalid, "is empty",
-                          "give at least one, or leave the field out to allow all", field));
-    }
-    return given.value_or(std::vector<std::string>());
-}
-
 }  // namespace
 
 void add_fields(BodyFields& from, TokenBody& body) {
@@ -71,24 +61,22 @@ void add_fields(BodyFields& from, TokenBody& body) {
                        .min = 1,
                        .max = kOverlaysMax,
                        .is_max_unstated = true});
-    from.add_optional("services", body.services,
-                      {.about = "It may register, remove and drain only services with these names. "
-                                "A star stands for any letters. Default: all.",
+    from.add_optional("services", body.limits.services,
+                      {.about = "It may register, remove and drain services with these names. A "
+                                "star stands for any letters. A token with one of services, keys "
+                                "and topics may write only what they name.",
                        .min = 1,
                        .max = kTokenServicesMax});
-    std::optional<std::vector<std::string>> keys;
-    from.add_optional("keys", keys,
-                      {.about = "It may change only keys of the shared map that begin with one of "
-                                "these. Default: all.",
+    from.add_optional("keys", body.limits.keys,
+                      {.about = "It may change keys that begin with one of these, in the shared "
+                                "map and in this host's record and summary values. \"*\": all.",
                        .min = 1,
                        .max = kTokenKeysMax});
-    std::optional<std::vector<std::string>> topics;
-    from.add_optional("topics", topics,
-                      {.about = "It may publish only topics, and ask and serve only queries, that "
-                                "match one of these patterns. Default: all.",
+    from.add_optional("topics", body.limits.topics,
+                      {.about = "It may publish topics, and ask and serve queries, that match one "
+                                "of these patterns. \">\": all.",
                        .min = 1,
                        .max = kTokenTopicsMax});
-    body.limits = {limit_of(from, "keys", keys), limit_of(from, "topics", topics)};
     from.add_optional("name", body.name, {.about = "For people.", .max = kTokenNameBytesMax});
 }
 
@@ -106,9 +94,14 @@ void add_fields(AnswerFields& to, const TokenEntry& entry) {
     to.add("name", entry.name);
     to.add("scopes", names_of(entry.scopes));
     to.add("overlays", entry.overlays);
-    to.add_if(!entry.services.empty(), "services", entry.services);
-    to.add_if(!entry.limits.keys.empty(), "keys", entry.limits.keys);
-    to.add_if(!entry.limits.topics.empty(), "topics", entry.limits.topics);
+    to.add_optional("services", entry.limits.services,
+                    {"The services that it may change. Absent: no limit. Empty: none."});
+    to.add_optional("keys", entry.limits.keys,
+                    {"Prefixes of the keys that it may change. Absent: no limit. Empty: none."});
+    to.add_optional("topics", entry.limits.topics,
+                    {"The topics and queries that it may use. Absent: no limit. Empty: none."});
+    to.add_optional("record_keys", entry.limits.record_keys,
+                    {"As keys, for this host's record and summary values."});
     to.add("created_at_ms", entry.created_at.unix_ms);
 }
 
@@ -145,7 +138,7 @@ Outcome<Logins::Rights> rights_of(const Call& call) {
     Logins::Rights rights{{Scope::read, Scope::publish, Scope::admin}, {"*"}};
     if (call.caller.token) {
         rights = {call.caller.token->scopes, call.caller.token->overlays, call.caller.token->id,
-                  call.caller.token->services, call.caller.token->limits};
+                  call.caller.token->limits};
     }
     if (call.request.body.empty()) return rights;
     const LoginWish wanted = GV_TRY(decode<LoginWish>(call.request.body));
@@ -204,9 +197,8 @@ void handle_list_tokens(Service& service, const CallPointer& call) {
 void handle_create_token(Service& service, const CallPointer& call) {
     auto body = decode<TokenBody>(call->request.body);
     if (!body) return call->refuse(body.error());
-    const auto created = service.tokens().create(
-        std::move(body->name), std::move(body->scopes), std::move(body->overlays),
-        std::move(body->services), std::move(body->limits));
+    const auto created = service.tokens().create(std::move(body->name), std::move(body->scopes),
+                                                 std::move(body->overlays), body->limits);
     if (!created) return call->refuse(created.error());
     call->reply(encode(created->entry, created->token),
                 {{"location", "/v1/tokens/" + created->entry.id}});
@@ -216,10 +208,7 @@ void handle_delete_token(Service& service, const CallPointer& call) {
     const std::string& id = call->path_value("id");
     const auto erased = service.tokens().erase(id);
     if (!erased) return call->refuse(erased.error());
-    service.end_streams_of_token(id);
-    for (const std::string& login : service.logins().end_of_giver(id)) {
-        service.end_streams_of_token(login);
-    }
+    service.end_uses_of_token(id);
     call->reply({});
 }
 

@@ -201,7 +201,9 @@ struct Wills : Sessions {
     /// Opens the session with a token that may publish only `gone`, and returns the token's id.
     std::string open_with_token() {
         const auto made =
-            bench.tokens.book.create("", {Scope::publish}, {"*"}, {}, {.topics = {"gone"}}).value();
+            bench.tokens.book
+                .create("", {Scope::publish}, {"*"}, {.topics = std::vector<std::string>{"gone"}})
+                .value();
         token = made.token;
         stream = bench.ask_as(token, "POST", "/v1/overlays/a/sessions")->stream;
         path = "/v1/overlays/a/sessions/" + take("id").at(0) + "/";

@@ -28,12 +28,14 @@ struct Reload : DaemonCommand {
 }  // namespace
 
 void add_reload(Commands& commands) {
-    commands.add<Reload>("reload", "Make the daemon read its configuration and services.d again.",
+    commands.add<Reload>("reload",
+                         "Make the daemon read its configuration, secrets and services.d again.",
                          R"(Examples:
   grapevine reload
 
-It fails, and says why, if the configuration is refused or a service file is left out. A
-configuration with an error changes nothing. A bad service file does not affect the others.)");
+It fails, and says why, if the configuration is refused or a service file is left out. An error
+in the configuration or in a file of secrets changes nothing. A bad service file does not affect
+the others. The streams of a replaced client token end.)");
 }
 
 }  // namespace grapevine::cli

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "cli/daemon_command.hpp"
 
 namespace grapevine::cli {
@@ -7,15 +9,34 @@ std::string token_line(const json::value& answer, const Paint&) {
     return text_at(answer, "token") + "\n";
 }
 
+/// The API leaves out a list that is no limit, and also those of a token that cannot write.
+json::value with_limits_in_words(json::value token) {
+    const bool can_write = std::ranges::any_of(
+        items_at(token, "scopes"), [](const json::value& scope) { return scope != "read"; });
+    for (const char* field : {"services", "keys", "topics", "record_keys"}) {
+        json::value& list = token.as_object()[field];
+        if (!can_write || list == json::array()) {
+            list = "(none)";
+        } else if (list.is_null()) {
+            list = "(all)";
+        }
+    }
+    return token;
+}
+
 std::string tokens_table(const json::value& answer, const Paint& paint) {
-    return table_of(items_at(answer, "tokens"),
+    json::array tokens;
+    for (const json::value& token : items_at(answer, "tokens"))
+        tokens.push_back(with_limits_in_words(token));
+    return table_of(tokens,
                     {{"ID", "/id"},
                      {"NAME", "/name"},
                      {"SCOPES", "/scopes"},
                      {"OVERLAYS", "/overlays", {}, show_text, kFlowing},
                      {"SERVICES", "/services", {}, show_text, kFlowing},
                      {"KEYS", "/keys", {}, show_text, kFlowing},
-                     {"TOPICS", "/topics", {}, show_text, kFlowing}},
+                     {"TOPICS", "/topics", {}, show_text, kFlowing},
+                     {"RECORD", "/record_keys", {}, show_text, kFlowing}},
                     paint);
 }
 
@@ -36,12 +57,14 @@ struct TokenCreate : DaemonCommand {
     ListOption overlays{this, "-o,--overlay NAME",
                         "Only in this overlay. May be repeated. Default: all.", NotEmpty{}};
     ListOption services{this, "--service NAME",
-                        "It may change only this service; * stands for any text. May be repeated.",
+                        "It may change this service; * stands for any text. May be repeated.",
                         NotEmpty{}};
     ListOption keys{this, "--key-prefix PREFIX",
-                    "It may change only keys that begin with this. May be repeated.", NotEmpty{}};
+                    "It may change keys that begin with this; '*': all. May be repeated.",
+                    NotEmpty{}};
     ListOption topics{this, "--topic PATTERN",
-                      "It may publish and query only these topics. May be repeated.", NotEmpty{}};
+                      "It may publish and query these topics; '>': all. May be repeated.",
+                      NotEmpty{}};
 
     Attempt<void> run() override {
         json::object wanted;
@@ -91,7 +114,11 @@ void add_token(Commands& commands) {
     family.add<TokenCreate>("create", "Create a token for this daemon, and print it.", R"(Examples:
   grapevine token create monitor --scope read > monitor.token
   grapevine token create web --scope publish --service web --key-prefix web/ --topic 'web.>'
-  grapevine token create deployer --scope read --scope publish --overlay prod --service 'web*')");
+  grapevine token create deployer --scope read --scope publish --overlay prod --service 'web*'
+  grapevine token create jobs --scope publish --key-prefix jobs/ --service '*' --topic '>'
+
+A token with one of --service, --key-prefix and --topic may write only what they name. They do not
+limit reading.)");
     family.add<TokenList>("list", "List the tokens of this daemon, without their secrets.",
                           R"(Examples:
   grapevine token list)");

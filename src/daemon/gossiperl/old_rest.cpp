@@ -1,6 +1,7 @@
 #include "daemon/gossiperl/old_rest.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "base/error.hpp"
 #include "daemon/http_adapter.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/files/tls_files.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 
@@ -79,6 +81,33 @@ Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Co
                            "keys are sent unencrypted; set rest_ssl in settings.json");
     }
     return rest;
+}
+
+Outcome<SettingsJson> OldRest::read_again() const {
+    // A pipe can be read only once.
+    if (std::error_code unknown; std::filesystem::is_fifo(config_.settings_file, unknown))
+        return settings_;
+    auto found = GV_TRY(read_configured_settings(config_.settings_file));
+    if (!found && !settings_.file.empty()) {
+        return refuse(Refusal::Code::not_found, settings_.file + " is gone",
+                      "restore the file, or restart the daemon", "gossiperl.settings");
+    }
+    SettingsJson next = std::move(found).value_or(SettingsJson{});
+    if (const auto& tls = next.rest_tls) {
+        GV_TRY_VOID(
+            runtime::check_tls_files(tls->certificate_file, tls->key_file, tls->authorities_file));
+    }
+    return next;
+}
+
+bool OldRest::needs_restart_for(const SettingsJson& next) const {
+    return next.rest_tls != settings_.rest_tls || next.influx != settings_.influx ||
+           (config_.rest_bind.empty() && next.rest_bind != settings_.rest_bind);
+}
+
+Outcome<void> OldRest::apply(const SettingsJson& next) {
+    api_->set_credentials(next.credentials);
+    return next.rest_tls == settings_.rest_tls ? server_->reload_tls() : Outcome<void>();
 }
 
 void OldRest::stop_accepting() {

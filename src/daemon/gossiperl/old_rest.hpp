@@ -30,6 +30,13 @@ public:
     [[nodiscard]] const std::optional<InfluxSettings>& influx() const { return settings_.influx; }
     void stop_accepting();
 
+    /// Reads settings.json and the files of its certificate again, and changes nothing.
+    [[nodiscard]] Outcome<SettingsJson> read_again() const;
+    /// Whether `next` differs in more than `apply` changes.
+    [[nodiscard]] bool needs_restart_for(const SettingsJson& next) const;
+    /// Uses the logins of `next`, and the present content of the certificate's files.
+    Outcome<void> apply(const SettingsJson& next);
+
 private:
     OldRest(runtime::Loop& loop, GossiperlConfig config)
         : loop_(loop), config_(std::move(config)) {}

@@ -36,7 +36,8 @@ TEST(Rights, a_token_for_some_services_registers_no_check_of_the_host) {
     const control::ServiceSpec spec =
         control::host_check_of({.type = control::CheckType::ttl, .name = "disk"});
     EXPECT_TRUE(keeper::check_rights(local, spec, {}, {}));
-    EXPECT_FALSE(keeper::check_rights(local, spec, {.names = {"*check"}}, {}));
+    EXPECT_FALSE(
+        keeper::check_rights(local, spec, {.names = std::vector<std::string>{"*check"}}, {}));
 }
 
 }  // namespace

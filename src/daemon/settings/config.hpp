@@ -39,12 +39,13 @@ struct ConfigSources {
 ConfigSources sources_of_process();
 
 struct HttpConfig {
-    std::vector<std::string> bind;           ///< "ip:port", at least one; port 0: a free one.
-    std::vector<std::string> host_names;     ///< Allowed in the Host header; in lower case.
-    std::vector<std::string> origins;        ///< Other sites whose pages may use the API.
-    std::string socket;                      ///< A Unix socket; empty: none.
-    std::string socket_group;                ///< May use it too; empty: none.
-    std::vector<std::string> socket_scopes;  ///< Of the members of that group.
+    std::vector<std::string> bind;              ///< "ip:port", at least one; port 0: a free one.
+    std::vector<std::string> host_names;        ///< Allowed in the Host header; in lower case.
+    std::vector<std::string> origins;           ///< Other sites whose pages may use the API.
+    std::string socket;                         ///< A Unix socket; empty: none.
+    std::string socket_group;                   ///< May use it too; empty: none.
+    std::vector<std::string> socket_scopes;     ///< Of the members of that group.
+    bool has_admins_only_in_container = false;  ///< Among the users of the socket.
     /// The configuration asks for the socket. The daemon starts without one that is only a default,
     /// for instance if the file system of the state folder has no sockets.
     bool is_socket_required = false;
@@ -70,7 +71,7 @@ struct GossiperlConfig {
 struct ConsulConfig {
     std::vector<std::string> bind;  ///< "ip:port"; none: off.
     std::string overlay;            ///< Empty: the only one.
-    std::string anonymous;          ///< refused, read, publish
+    std::string anonymous;          ///< refused, services, read, publish
     std::string datacenters;        ///< overlay, zones
 };
 

@@ -30,7 +30,9 @@ constexpr std::array<std::string_view, 2> kOnClone = {"new-identity", "stop"};
 constexpr std::array<std::string_view, 2> kFormats = {"text", "json"};
 constexpr std::array<std::string_view, 2> kAnonymous = {"refused", "loopback"};
 constexpr std::array<std::string_view, 2> kConsulDatacenters = {"overlay", "zones"};
-constexpr std::array<std::string_view, 3> kConsulAnonymous = {"refused", "read", "publish"};
+constexpr std::array<std::string_view, 4> kConsulAnonymous = {"refused", "services", "read",
+                                                              "publish"};
+constexpr std::array<std::string_view, 2> kSocketAdmins = {"host", "container"};
 constexpr std::array<std::string_view, 2> kMetrics = {"open", "token"};
 
 constexpr OwnKey own(std::string_view name, OwnKey::Locate locate, KeyType type,
@@ -157,6 +159,12 @@ const OwnKey kDaemonKeys[] = {
         "What the members of that group may do on all overlays: read, publish, or both. For more "
         "they need a token.",
         {.default_text = "read,publish"}),
+    own("http.socket_admins", at<&Config::http, &HttpConfig::has_admins_only_in_container>,
+        kSocketAdmins,
+        "Where root and the daemon's user are administrators on the socket: anywhere on the host, "
+        "or only in the daemon's own container. Outside it they then count as members of that "
+        "group.",
+        {.default_text = "host"}),
     own("http.host_names", at<&Config::http, &HttpConfig::host_names>, KeyType::list,
         {0, kHttpHostNamesMax},
         "Names that the header Host of a request without a token may have, beside localhost: those "
@@ -176,9 +184,9 @@ const OwnKey kDaemonKeys[] = {
     own("http.client_token", at<&Config::http, &HttpConfig::client_token>, KeyType::text, {},
         "A secret of at least 32 characters. As a token it may read and publish on all overlays, "
         "so a container or a CI job can get it before the daemon starts.",
-        {.where = Key::Where::not_as_flag}),
+        {.change = kAtReload, .where = Key::Where::not_as_flag}),
     own("http.client_token_file", at<&Config::http, &HttpConfig::client_token_file>, KeyType::path,
-        {}, "A file with that secret, instead of http.client_token."),
+        {}, "A file with that secret, instead of http.client_token.", {.change = kAtReload}),
     own("http.anonymous", at<&Config::http, &HttpConfig::is_open_on_loopback>, kAnonymous,
         "Requests without a token: refused, or accepted over loopback (every user of this host, "
         "with all rights).",
@@ -209,9 +217,9 @@ const OwnKey kDaemonKeys[] = {
         "requests without dc are about the zone of this host.",
         {.default_text = "overlay"}),
     own("consul.anonymous", at<&Config::consul, &ConsulConfig::anonymous>, kConsulAnonymous,
-        "What clients of Consul may do over loopback without a token: nothing; read members, "
-        "services and the shared map; or also register services and write keys.",
-        {.default_text = "read"}),
+        "What clients of Consul may do over loopback without a token: nothing; read members "
+        "and services; also read keys and events; or also register services and write keys.",
+        {.default_text = "services"}),
     own("dns.bind", at<&Config::dns, &DnsConfig::bind>, KeyType::list, {0, kDnsBindsMax},
         "The address of the DNS server (UDP and TCP), or a list of addresses; not 0.0.0.0 or [::]. "
         "Without a value the flag means 127.0.0.1:8600.",

@@ -32,6 +32,7 @@ struct InfluxSettings {
     std::string bucket;                          ///< v2
     std::string token;                           ///< v2
     Duration timeout = std::chrono::seconds(5);  ///< For connecting, and for an answer.
+    friend bool operator==(const InfluxSettings&, const InfluxSettings&) = default;
 };
 
 /// The content of the original daemon's settings.json.
@@ -40,6 +41,7 @@ struct SettingsJson {
         std::string certificate_file;
         std::string key_file;
         std::string authorities_file;  ///< Empty: none.
+        friend bool operator==(const Tls&, const Tls&) = default;
     };
 
     std::string file;
