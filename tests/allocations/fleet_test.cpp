@@ -43,7 +43,7 @@ struct Served : api::testing::FakeControl {
                             tokens.book,
                             {.overlay = [] { return Outcome<std::string>("a"); },
                              .on_due = [] {},
-                             .anonymous = {api::Scope::read},
+                             .anonymous = api::consul::Anonymous::read,
                              .allowed_hosts = {},
                              .started = {},
                              .defer = [this](Driver::Task step) { fleet.defer(std::move(step)); }}};
