@@ -248,7 +248,8 @@ def test_a_host_that_stops_under_a_layer_is_expected_back(hosts, script):
     layer("listen('chat')")
     becomes(lambda: layer(CONNECTED), True)
     hosts[1].stop()
-    eventually(lambda: "host:two" in hosts[0].run("status")[1], lambda: hosts[0].run("status"))
+    eventually(lambda: "two has not returned" in hosts[0].run("status")[1],
+               lambda: hosts[0].run("status"))
 
 
 @contextlib.contextmanager

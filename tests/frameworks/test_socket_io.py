@@ -381,7 +381,8 @@ def test_a_host_that_stops_under_an_adapter_is_expected_back(hosts, start):
     server = start(hosts[1])
     becomes(lambda: server(CONNECTED), True)
     hosts[1].stop()
-    eventually(lambda: "host:two" in hosts[0].run("status")[1], lambda: hosts[0].run("status"))
+    eventually(lambda: "two has not returned" in hosts[0].run("status")[1],
+               lambda: hosts[0].run("status"))
 
 
 def run_node(folder, *arguments):
