@@ -3,6 +3,7 @@ joined, and a status that misses the daemon of a web server."""
 
 import contextlib
 import json
+import socket
 import subprocess
 import sys
 
@@ -109,6 +110,33 @@ def test_a_host_with_the_key_from_before_a_rotation_fails_the_probe():
             eventually(lambda: {"alone", "never_joined"} <= late.conditions())
             late.ok("join", one.ok("invite").strip())
             eventually(lambda: late.ask("GET", PROBE).status == 200)
+
+
+def test_an_overlay_that_has_not_joined_takes_no_other_out_of_service():
+    agent = member("one")
+    with member("other") as other, socket.socket(type=socket.SOCK_DGRAM) as holder:
+        holder.bind(("127.0.0.1", 0))
+        # The seed is a member of another overlay, and so never answers.
+        (agent.folder / "grapevine.toml").write_text(
+            f'[overlay.staging]\nbind = "127.0.0.1:0"\nkeys = ["{KEY}"]\n'
+            f'seeds = ["{seed_of(other)[1]}"]\n')
+        with agent:
+            def status(path):
+                return agent.ask("GET", path).status
+            eventually(lambda: status("/v1/overlays/demo/ready") == 200)
+            eventually(lambda: "never_joined" in agent.conditions())
+            assert status(PROBE) == 200
+            answer = agent.ask("GET", "/v1/overlays/staging/ready")
+            assert answer.status == 503 and "not met another" in answer.text
+            answer = agent.ask("GET", "/v1/overlays/stagnig/ready")
+            assert answer.status == 404 and "GRAPEVINE_OVERLAY" in answer.text
+
+            with open(agent.folder / "grapevine.toml", "a") as config:
+                config.write(f'[overlay.blocked]\nbind = "127.0.0.1:{holder.getsockname()[1]}"\n')
+            agent.restart()
+            eventually(lambda: status(PROBE + "&any_overlay=1") == 200)
+            assert status("/v1/overlays/demo/ready") == 200
+            assert status("/v1/overlays/blocked/ready") == status("/v1/ready") == 503
 
 
 def test_the_first_host_passes_the_probe_while_the_name_of_its_seeds_is_unknown():
