@@ -100,6 +100,7 @@ BEFORE = {
     "docs/guide/datacenters.md": Before("demo", (("alpha", 'dc = "fra"'), ("beta", 'dc = "ams"')),
                                         'zone_label = "dc"', True),
     "docs/guide/deploys.md": Before(),
+    "docs/guide/environments.md": Before("prod"),
     "docs/guide/events.md": Before(),
     "docs/guide/frameworks.md": Before(),
     "docs/guide/handlers.md": Before(),
