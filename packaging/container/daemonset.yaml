@@ -1,4 +1,7 @@
 # One daemon on each node, in the node's network. See docs/guide/run-in-containers.md.
+#
+# Each environment is an overlay with an entry in the Secret `grapevine`, whose value is its key:
+# `keys` for the first one, prod, and NAME.PORT, such as `staging.9472`, for each further one.
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
@@ -70,6 +73,41 @@ spec:
           volumeMounts:
             - {name: state, mountPath: /var/lib/grapevine}
             - {name: socket, mountPath: /run/grapevine}
+        # Variables can define only one overlay, so the further ones go into a file.
+        - name: environments
+          image: localhost/grapevine:0.8.0
+          command:
+            - sh
+            - -ec
+            - |
+              cd /secret
+              umask 077
+              for entry in *; do
+                case $entry in
+                  keys) continue ;;
+                  ?*.[0-9]*) ;;
+                  *) echo "rename '$entry' in the Secret to NAME.PORT" >&2; exit 1 ;;
+                esac
+                keys=`busybox cat "$entry"`
+                echo "[overlay.'${entry%.*}']"
+                echo "bind = '$NODE_IP:${entry##*.}'"
+                echo "seeds = ['grapevine-seeds:${entry##*.}']"
+                echo "keys = ['$keys']" | busybox sed "s/,/', '/g"
+              done > /etc/grapevine/grapevine.toml
+          env:
+            - name: NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+          securityContext: &restricted
+            runAsUser: 9471
+            runAsGroup: 9470
+            runAsNonRoot: true
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
+          volumeMounts:
+            - {name: secret, mountPath: /secret, readOnly: true}
+            - {name: config, mountPath: /etc/grapevine}
       containers:
         - name: grapevine
           image: localhost/grapevine:0.8.0
@@ -85,8 +123,10 @@ spec:
             - {name: GRAPEVINE_OVERLAY_SEEDS, value: "grapevine-seeds:9471"}
             - {name: GRAPEVINE_HTTP_SOCKET, value: /run/grapevine/api.sock}
             - {name: GRAPEVINE_HTTP_SOCKET_GROUP, value: "9470"}
+            - {name: GRAPEVINE_HTTP_SOCKET_ADMINS, value: container}
             - {name: GRAPEVINE_CHECK_NETWORKS, value: "$(POD_NETWORK)"}
             - {name: GRAPEVINE_DNS_BIND, value: "$(NODE_IP):8600"}
+            - {name: GRAPEVINE_DNS_OVERLAY, value: "$(GRAPEVINE_OVERLAY_NAME)"}
             - {name: GRAPEVINE_DNS_NETWORKS, value: "$(POD_NETWORK)"}
           ports:
             - {name: gossip, containerPort: 9471, protocol: UDP}
@@ -95,25 +135,25 @@ spec:
             - {name: dns-tcp, containerPort: 8600, protocol: TCP}
           livenessProbe:
             httpGet: {host: 127.0.0.1, port: 9470, path: /v1/health}
-          # A daemon that cannot join the others, such as one with an old key, is not ready.
+          # A daemon that can join no overlay, such as one with old keys, is not ready.
           readinessProbe:
-            httpGet: {host: 127.0.0.1, port: 9470, path: "/v1/ready?without=never_joined"}
+            httpGet:
+              host: 127.0.0.1
+              port: 9470
+              path: /v1/ready?without=never_joined&any_overlay=1
           # No limit of processor time: a throttled daemon answers late, and is suspected.
           resources:
             requests: {cpu: 50m, memory: 64Mi}
-          securityContext:
-            # Not the image's user 9470: on the socket, the daemon's own user is an administrator.
-            runAsUser: 9471
-            runAsGroup: 9470
-            runAsNonRoot: true
-            readOnlyRootFilesystem: true
-            allowPrivilegeEscalation: false
-            capabilities: {drop: [ALL]}
-            seccompProfile: {type: RuntimeDefault}
+          securityContext: *restricted
           volumeMounts:
             - {name: state, mountPath: /var/lib/grapevine}
             - {name: socket, mountPath: /run/grapevine}
+            - {name: config, mountPath: /etc/grapevine, readOnly: true}
       volumes:
+        - name: secret
+          secret: {secretName: grapevine}
+        - name: config
+          emptyDir: {medium: Memory}
         - name: socket
           hostPath: {path: /run/grapevine-kubernetes, type: DirectoryOrCreate}
         - name: state

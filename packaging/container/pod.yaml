@@ -53,6 +53,9 @@ spec:
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - {name: GRAPEVINE_URL, value: "unix:/run/grapevine/api.sock"}
+        # The environment has the name of the namespace. To share one, write `value: prod`.
+        - name: GRAPEVINE_OVERLAY
+          valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
       securityContext: *restricted
       volumeMounts:
         - {name: grapevine, mountPath: /run/grapevine, readOnly: true}

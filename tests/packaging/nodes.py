@@ -1,6 +1,7 @@
 """Runs Kubernetes manifests with `podman kube play`, and does what Podman 4.3 leaves out.
 
-That is: the pod of a DaemonSet, the values of variables, persistent volumes, and probes.
+That is: the pod of a DaemonSet, the values of variables, volumes of claims and Secrets, and
+probes.
 """
 
 import json
@@ -47,7 +48,7 @@ class Node:
         self.host, self.podman = host, podman
         self._root = root
         self._probes: list[Manifest] = []
-        self._sources = {**sources, "status.hostIP": self.address}
+        self._sources = {**sources, "status.hostIP": self.address, "metadata.namespace": "prod"}
         podman("network", "create", "--disable-dns", f"--subnet=10.244.{number}.0/24", "pods")
 
     def play_daemon_set(self, file: Path) -> None:
@@ -56,7 +57,24 @@ class Node:
         daemon, = spec["containers"]
         self._probes = [daemon.pop(name)["httpGet"] for name in ("livenessProbe", "readinessProbe")]
         del daemon["ports"]  # Podman refuses them in the host's network.
+        for volume in spec["volumes"]:
+            if "hostPath" not in volume:
+                self._replace_by_folder(volume)
         self._play(self.name, spec, self.address)
+
+    def _replace_by_folder(self, volume: Manifest) -> None:
+        """For an emptyDir or a Secret."""
+        folder = self._root / volume["name"]
+        folder.mkdir(exist_ok=True)
+        folder.chmod(0o777)
+        if volume.pop("emptyDir", None) is None:
+            prefix = f"secretKeyRef/{volume.pop('secret')['secretName']}/"
+            for source, value in self._sources.items():
+                if source.startswith(prefix):
+                    file = folder / source.removeprefix(prefix)
+                    file.write_text(value)
+                    file.chmod(0o644)
+        volume["hostPath"] = {"path": f"/{folder.name}", "type": "Directory"}
 
     def probes_pass(self) -> bool:
         return all(self.can_get("http://{host}:{port}{path}".format(**probe))

@@ -89,9 +89,11 @@ def test_kubernetes_admits_the_manifests() -> None:
         # There is no Docker here, and the commands behind `apply` need a pod that runs.
         commands = [re.sub(r"docker run --rm \S+", "grapevine",
                            block("kubectl create namespace grapevine")),
-                    block("kubectl apply").splitlines()[0]]
+                    *block("kubectl create namespace prod").splitlines()[:2]]
+        commands.insert(
+            -1, "kubectl label namespace prod pod-security.kubernetes.io/enforce=restricted\n"
+            "until kubectl -n prod get serviceaccount default; do sleep 0.2; done")
         done = place.attempt("\n".join([
-            "kubectl label namespace default pod-security.kubernetes.io/enforce=restricted",
             """echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "one"}}' |
                 kubectl create -f -""", *commands]))
         check(done.returncode == 0 and "Warning" not in done.stdout,
@@ -99,7 +101,7 @@ def test_kubernetes_admits_the_manifests() -> None:
         place.shows("a node gets the pod of a daemon",
                     "kubectl -n grapevine get pods -o jsonpath={..containers[*].name}", "grapevine")
         place.shows("the claim gets its volume",
-                    "kubectl get pvc grapevine -o jsonpath={.status.phase}", "Bound")
+                    "kubectl -n prod get pvc grapevine -o jsonpath={.status.phase}", "Bound")
 
 
 def test_coredns_forwards_to_the_daemon() -> None:

@@ -26,9 +26,19 @@ pytestmark = [pytest.mark.timeout(1800), pytest.mark.skipif(bool(REASON), reason
 FILES = "packaging/container"
 COMPOSE = f"docker compose --file {FILES}/chat/compose.yaml"
 SIDECAR, = blocks("Kubernetes: a sidecar")
-DAEMON_SET, CHAT_ON_NODES, AUTOSCALER, PROMETHEUS = blocks("Kubernetes: a DaemonSet")
+DAEMON_SET, CHAT_ON_NODES, PREVIEW, AUTOSCALER, PROMETHEUS = blocks("Kubernetes: a DaemonSet")
 RESTRICT = "kubectl label namespace {} pod-security.kubernetes.io/{{enforce,warn}}=restricted"
 REFERENCE = "docs/reference/kubernetes.md"
+ENVIRONMENTS = ("prod", "staging")
+# For sed: the pods of any namespace are in production.
+SHARE = "s/valueFrom: .*metadata.namespace.*/value: prod/"
+# What root, or the daemon's user, gets in an application's container.
+ASK_FOR_KEY = """node --input-type=module -e 'import { Client } from "grapevine-client";
+    const client = new Client();
+    await client.publish("news", "hello");
+    const said = await client.request("POST", "invite", {}).catch((error) => error.status);
+    console.log(process.getuid(), said);
+    await client.close();'"""
 
 
 @pytest.fixture(scope="module")
@@ -62,6 +72,10 @@ def test_compose_runs_the_chat_with_one_command(site: Site) -> None:
     check("<form>" in site.run("curl -sf http://localhost:3000"), "a browser gets the page")
     check(site.run(f"{COMPOSE} exec -T web node -p 'process.getuid()'") == "1000",
           "the application is an ordinary user")
+    for user in (0, 9470):
+        said = site.run(f"{COMPOSE} exec -T --user {user} web {ASK_FOR_KEY}")
+        check(said == f"{user} 403", f"as user {user} it publishes, and gets no key", said)
+    site.run(f"{grapevine} token list")
     site.run(f"{COMPOSE} down; {command}")
     site.shows(f"{grapevine} state get flags/new", "true")
     site.run(f"{COMPOSE} down --volumes")
@@ -161,7 +175,9 @@ def ask(site: Site, arguments: str) -> str:
 
 def wait_for_daemons(site: Site, count: int = 3) -> None:
     site.wait_for_rollout("grapevine", "daemonset/grapevine")
-    eventually(lambda: ask(site, "members").count("alive") == count, site.describe, ROLLOUT_SECONDS)
+    for overlay in ENVIRONMENTS:
+        eventually(lambda: ask(site, f"members -o {overlay}").count("alive") == count,
+                   site.describe, ROLLOUT_SECONDS)
 
 
 @pytest.fixture(scope="module")
@@ -170,42 +186,130 @@ def daemon_set(site: Site) -> None:
     wait_for_daemons(site)
 
 
-def start_chat(site: Site, namespace: str) -> Users:
+def apply_chat(site: Site, namespace: str, edit: str = "") -> None:
+    """`edit` is for sed."""
     create, apply = CHAT_ON_NODES.replace("staging", namespace).splitlines()
-    site.run(f"{create}\n{RESTRICT.format(namespace)}\n{apply}")
+    edited = apply.replace(" | ", f" | sed '{edit}' | ")
+    site.run(f"{create}\n{RESTRICT.format(namespace)}\n{edited}")
+
+
+def start_chat(site: Site, namespace: str, edit: str = "") -> Users:
+    apply_chat(site, namespace, edit)
     return users_of(site, namespace)
 
 
+def delete_namespaces(site: Site, *names: str) -> None:
+    site.run(f"kubectl delete namespace {' '.join(names)}\n"
+             f"kubectl delete pv {' '.join(f'grapevine-{name}' for name in names)}")
+
+
+def check_queries_stay_apart(site: Site) -> None:
+    said = site.run("""kubectl -n staging exec deployment/chat -- node --input-type=module -e '
+        import { Client } from "grapevine-client";
+        const [own, prod] = [new Client(), new Client({ overlay: "prod" })];
+        await prod.serve("who", () => "prod");
+        for (const client of [own, prod]) console.log((await client.ask("who")).answers.length);
+        await Promise.all([own.close(), prod.close()]);'""")
+    check(said.split() == ["0", "1"], "a query reaches only its own environment", said)
+
+
 @pytest.mark.usefixtures("daemon_set")
-def test_the_daemon_set_loses_nothing_in_a_deploy_and_an_update(site: Site) -> None:
-    with start_chat(site, "production") as users, start_chat(site, "staging") as others:
+def test_the_daemon_set_loses_nothing_in_a_deploy_and_when_it_gets_an_environment(
+        site: Site) -> None:
+    with start_chat(site, "prod") as users, start_chat(site, "staging") as others:
         users.begin()
         others.begin()
-        nodes = site.run("kubectl -n production get pods -o jsonpath={..nodeName}").split()
+        nodes = site.run("kubectl -n prod get pods -o jsonpath={..nodeName}").split()
         check(len(set(nodes)) == 2, "the replicas use two daemons", nodes)
-        restart(site, "production", "deployment/chat")
-        restart(site, "grapevine", "daemonset/grapevine")
+        restart(site, "prod", "deployment/chat")
+
+        apply_chat(site, "preview")
+        site.shows("kubectl -n preview logs -l app.kubernetes.io/name=chat | "
+                   "grep -o \"no overlay 'preview'\" | uniq", "no overlay 'preview'")
+        check(site.run("kubectl -n preview get pods -o jsonpath={..ready}") == "false false",
+              "a pod that names an unknown overlay is not ready, and says why")
+        site.run(PREVIEW)
+        site.wait_for_rollout("grapevine", "daemonset/grapevine")
+        with users_of(site, "preview") as further:
+            further.begin()
+            further.check_nothing_lost("the start of a further environment")
+        restarts = site.run("kubectl get pods -A -l app.kubernetes.io/name=chat "
+                            "-o jsonpath={..restartCount}").split()
+        check(set(restarts) == {"0"}, "it has restarted no application", restarts)
         users.check_nothing_lost("a deploy and a rolling update of the daemons", ended_count=2)
-        others.check_nothing_lost("the same in a second namespace")
-    site.run("kubectl delete namespace production staging; kubectl delete pv grapevine-staging")
+        others.check_nothing_lost("the same in a second environment")
+    check_queries_stay_apart(site)
+    delete_namespaces(site, "prod", "staging", "preview")
+    site.run("kubectl -n grapevine patch secret grapevine --patch 'data: {preview.9473: null}'")
     with start_chat(site, "staging") as users:
         users.begin()
-    site.run("kubectl delete namespace staging; kubectl delete pv grapevine-{staging,production}")
+    delete_namespaces(site, "staging")
 
 
 @pytest.mark.usefixtures("daemon_set")
-def test_a_pod_registers_and_coredns_finds_it(site: Site) -> None:
-    commands, forward = (example.text for example in
-                         read_examples(REFERENCE, (CHECKOUT / REFERENCE).read_text()))
-    site.run(commands)
+def test_no_user_of_an_application_administers_the_daemon(site: Site) -> None:
+    site.run("kubectl create namespace root")
+    for user in (0, 9471):
+        site.run(f"""sed 's/default/root/; {SHARE}; s/replicas: 2/replicas: 1/
+            s/runAsNonRoot: true/runAsUser: {user}/' {FILES}/chat/with-daemonset.yaml |
+            kubectl apply -f -""")
+        site.wait_for_rollout("root", "deployment/chat")
+        site.shows(f"kubectl -n root exec deployment/chat -- {ASK_FOR_KEY}", f"{user} 403")
+    check("gvi_" in ask(site, "invite -o prod"), "only the daemon's own container gets the key")
+    delete_namespaces(site, "root")
+
+
+@pytest.fixture
+def web_pods(site: Site, daemon_set: None) -> Iterator[dict[str, str]]:
+    """The addresses of the reference's pod, by namespace. `shop` shares the overlay `prod`."""
+    commands = read_examples(REFERENCE, (CHECKOUT / REFERENCE).read_text())[0].text
+    create, *rest = commands.splitlines()
+    # Kubernetes refuses a pod until its namespace has this account.
+    script = "\n".join([create, "kubectl -n prod wait --for=create serviceaccount/default", *rest])
+    site.run(script)
+    site.run(script.replace("prod", "staging"))
+    site.run(script.replace("prod", "shop").replace(" | ", f" | sed '{SHARE}' | "))
+    names = (*ENVIRONMENTS, "shop")
+    yield {name: site.run(f"kubectl -n {name} get pod web -o jsonpath={{..podIP}}")
+           for name in names}
+    delete_namespaces(site, *names)
+
+
+def check_data_stays_apart(site: Site) -> None:
+    def pod(namespace: str, command: str) -> str:
+        return f"kubectl -n {namespace} exec web -c register -- grapevine {command}"
+
+    for name in ENVIRONMENTS:
+        for command in (f"state put flags/payments {name}", f"state set-add names {name}",
+                        "state count visits 1", f"publish order {name}",
+                        f"record set only-{name} yes", f"aggregate set of-{name} --function count"):
+            site.run(pod(name, command))
+    for namespace, name in (("prod", "prod"), ("staging", "staging"), ("shop", "prod")):
+        site.shows(pod(namespace, "state get visits"), "1")
+        # All data has been written by now, so the last event comes after any that has crossed.
+        site.run(pod(namespace, f"publish order last-{namespace}"))
+        for command in ("state get flags/payments", "state get names", "record list",
+                        "aggregate list", "subscribe order --from oldest --count 2"):
+            site.shows(f"{pod(namespace, command)} | grep -o 'prod\\|staging' | sort -u", name)
+    tell("keys, sets, counters, events, records and aggregates stay in their environment")
+
+
+def test_nothing_crosses_between_environments(site: Site, web_pods: dict[str, str]) -> None:
+    check_data_stays_apart(site)
+    forward = read_examples(REFERENCE, (CHECKOUT / REFERENCE).read_text())[1].text
     address = site.run("kubectl -n grapevine get service grapevine-dns -o jsonpath={..clusterIP}")
     corefile = site.run("kubectl -n kube-system get configmap coredns -o jsonpath={.data.Corefile}")
     patch = json.dumps({"data": {"Corefile": f"{corefile}\n{forward.replace('ADDRESS', address)}"}})
     site.run(f"kubectl -n kube-system patch configmap coredns --patch '{patch}'")
     restart(site, "kube-system", "deployment/coredns")
-    site.shows("kubectl exec web -c web -- busybox nslookup -type=a web.service.grapevine.internal "
-               "| grep -o '10\\.244\\..*'", site.run("kubectl get pod web -o jsonpath={..podIP}"))
-    site.run("kubectl delete pod web")
+    addresses = "| grep -o '10\\.244\\.[0-9.]*' | sort -u"
+    for namespace, name, owners in (("prod", "web.service", ("prod", "shop")),
+                                    ("staging", "web.service.staging", ("staging",))):
+        expected = "\n".join(sorted(web_pods[owner] for owner in owners))
+        inside = f"kubectl -n {namespace} exec web -c register --"
+        site.shows(f"{inside} grapevine service show web {addresses}", expected)
+        site.shows(f"{inside} busybox nslookup -type=a {name}.grapevine.internal {addresses}",
+                   expected)
 
 
 def keep_daemon_from(site: Site, node: str) -> None:
@@ -226,7 +330,7 @@ def allow_daemons(site: Site) -> None:
 
 def apply_chat_on(site: Site, node: str) -> None:
     edits = f"s/replicas: 2/replicas: 1/; s/^      containers:/      nodeName: {node}\\n&/"
-    site.run(f"sed '{edits}' {FILES}/chat/with-daemonset.yaml | kubectl apply -f -")
+    site.run(f"sed '{SHARE}; {edits}' {FILES}/chat/with-daemonset.yaml | kubectl apply -f -")
 
 
 def start_chat_on(site: Site, node: str) -> None:
@@ -283,23 +387,33 @@ def test_prometheus_scrapes_the_patched_daemons(site: Site) -> None:
 
 
 @pytest.mark.usefixtures("daemon_set")
-def test_a_new_node_with_an_old_key_is_not_ready(site: Site) -> None:
-    key = ask(site, "keys generate --id 2").strip()
-    site.run(f"kubectl -n grapevine exec {on_node(site, 'node1')} -c grapevine -- "
-             f"grapevine keys rotate --key {key} --wait")
+def test_on_a_new_node_only_the_overlays_with_an_old_key_are_not_ready(site: Site) -> None:
+    def put_key(entry: str, overlay: str) -> None:
+        patch = json.dumps({"stringData": {entry: keys[overlay]}})
+        site.run(f"""kubectl -n grapevine patch secret grapevine --patch '{patch}'
+            kubectl -n grapevine delete {on_node(site, "node4")}""")
+
+    keys = {overlay: ask(site, "keys generate --id 2").strip() for overlay in ENVIRONMENTS}
+    for overlay, key in keys.items():
+        site.run(f"kubectl -n grapevine exec {on_node(site, 'node1')} -c grapevine -- "
+                 f"grapevine keys rotate -o {overlay} --key {key} --wait")
     site.add_nodes("node4")
     pod = on_node(site, "node4")
     site.shows(f"kubectl -n grapevine exec {pod} -c grapevine -- grapevine info --json | "
                "jq '[.conditions[].name] | contains([\"alone\", \"never_joined\"])'", "true")
-    site.shows("kubectl -n grapevine get daemonset grapevine -o jsonpath={..numberReady}", "3")
+    ready_count = "kubectl -n grapevine get daemonset grapevine -o jsonpath={..numberReady}"
+    site.shows(ready_count, "3")
+    put_key("staging.9472", "staging")
+    site.shows(ready_count, "4")
+    apply_chat(site, "staging", "s/^      containers:/      nodeName: node4\\n&/")
+    site.wait_for_rollout("staging", "deployment/chat")
+    delete_namespaces(site, "staging")
     apply_chat_on(site, "node4")
     site.shows("kubectl logs -l app.kubernetes.io/name=chat | grep -q 'not met another' && echo no",
                "no")
     site.shows("kubectl get pods -l app.kubernetes.io/name=chat --field-selector "
                "spec.nodeName=node4 -o jsonpath={..ready}", "false")
-    patch = json.dumps({"stringData": {"keys": key}})
-    site.run(f"""kubectl -n grapevine patch secret grapevine --patch '{patch}'
-        kubectl -n grapevine delete {pod}""")
+    put_key("keys", "prod")
     wait_for_daemons(site, 4)
     site.wait_for_rollout("default", "deployment/chat")
 
@@ -313,5 +427,6 @@ def test_a_node_that_an_autoscaler_removes_is_no_problem(site: Site) -> None:
     start_chat_on(site, "node4")
     site.nodes.pop("node4").close()
     site.run("kubectl delete node node4")
-    eventually(lambda: re.search("node4.*dead", ask(site, "members")), "it is known to be dead")
+    eventually(lambda: re.search("node4.*dead", ask(site, "members -o prod")),
+               "it is known to be dead")
     eventually(lambda: "All is well" in ask(site, "status"), lambda: ask(site, "status"))

@@ -9,17 +9,18 @@ services:
       GRAPEVINE_OVERLAY_BIND: 127.0.0.1:9471
       GRAPEVINE_HTTP_SOCKET: /run/grapevine/api.sock
       GRAPEVINE_HTTP_SOCKET_GROUP: "9470"
+      GRAPEVINE_HTTP_SOCKET_ADMINS: container
     volumes: ["socket:/run/grapevine", "state:/var/lib/grapevine"]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges"]
     restart: unless-stopped
   web:
-    # Replace this with your application. It must not run as root or as user 9470, because these
-    # are administrators on the socket.
+    # Replace this with your application.
     image: localhost/chat:1
     group_add: ["9470"]
-    # The folder, because a daemon that restarts makes a new socket.
+    # The folder, because a daemon that restarts makes a new socket. Read-only, so that no
+    # application can replace it.
     volumes: ["socket:/run/grapevine:ro"]
     # Compose then stops the daemon last, so that it gets the last broadcasts.
     depends_on: [grapevine]

@@ -54,8 +54,8 @@ spec:
         - name: chat
           image: localhost/chat:1
           env:
-            # Without it, the same image in another namespace would get these broadcasts.
-            - name: GRAPEVINE_NAMESPACE
+            # The environment has the name of the namespace. To share one, write `value: prod`.
+            - name: GRAPEVINE_OVERLAY
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
           # The adapter keeps messages for 30 seconds, so a restart of the daemon takes no pod out.
           readinessProbe:
