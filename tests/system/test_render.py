@@ -50,6 +50,19 @@ class Templates(RenderTest):
         self.ask("PUT", "/services/web", {"port": 4, "tags": ["a"]}, self.two)
         render.wait(lambda: ("template_held", "demo/web") not in self.conditions())
 
+    def test_without_a_mode_a_new_file_honours_the_umask(self):
+        self.put("masked", "secret")
+        for umask, mode in (("077", 0o600), ("027", 0o640), ("022", 0o644), ("000", 0o644)):
+            render = self.renderer(
+                of_key("masked", "new") + 'check = ["cp", "-p", "{file}", "staged"]\n'
+                + of_key("masked", "old") + of_key("masked", "named") + 'mode = "0664"\n')
+            render.write("old", "before").chmod(0o604)
+            render.run("--once", prefix=("sh", "-c", f'umask {umask}; exec "$@"', "sh"))
+            modes = {name: (render.folder / name).stat().st_mode & 0o777
+                     for name in ("new", "staged", "old", "named", "state")}
+            self.assertEqual(modes, {"new": mode, "staged": mode, "old": 0o604, "named": 0o664,
+                                     "state": 0o700})
+
     def test_by_hand_it_prints_and_writes_nothing(self):
         self.put("hand", "new")
         render = self.renderer(of_key("hand", text="{{value}}\n") + 'mode = "0600"')

@@ -98,6 +98,28 @@ def test_the_user_of_the_daemon_needs_no_token():
         check(not path.exists(), "a daemon that ends removes it")
 
 
+def test_only_the_daemons_own_container_administers():
+    container = ("unshare", "--pid", "--fork", "--kill-child")
+    if subprocess.run([*container, "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("this needs root")
+    d1 = Agent(*OVERLAY, "--http-socket-group", GROUP, "--http-socket-admins", "container",
+               prefix=container)
+    try:
+        d1.start()
+        url = ("--url", f"unix:{d1.run_file['socket']}")
+        inside = ("nsenter", f"--pid=/proc/{d1.pid}/ns/pid_for_children")
+        for outside in ((), container):
+            check(run("state", "put", "a", "1", *url, prefix=outside)[0] == 0, "root may publish")
+            for command in (("invite",), ("token", "create", "--scope", "read"), ("reload",)):
+                code, out, err = run(*command, *url, prefix=outside)
+                check(code != 0 and "outside the daemon's container" in err,
+                      "root is no administrator elsewhere", out, err)
+                check(run(*command, *url, prefix=inside)[0] == 0, "it is one inside")
+    finally:
+        d1.kill()  # unshare passes no other signal on.
+        end(d1)
+
+
 def test_the_members_of_a_group_may_read_and_publish():
     if os.geteuid() != 0:
         pytest.skip("this needs root")
