@@ -15,7 +15,7 @@ with socket.create_server(("", 8080)) as server:
         server.accept()[0].close()
 """
 FLAGS = ("--seed", "192.0.2.1:9471", "--dns-bind", "127.0.0.1:8600",
-         "--consul-bind", "127.0.0.1:8500")
+         "--consul-bind", "127.0.0.1:8500", "--consul-anonymous", "read")
 # Answers each request. Like MySQL, it counts the connections that end without one.
 COUNTING_SERVER = """import socket, sys
 family = socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET

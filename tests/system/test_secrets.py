@@ -132,7 +132,8 @@ def test_certificates_and_the_logins_of_gossiperl_are_read_again(tmp_path: pathl
 
     def status_with(password: str) -> int:
         login = base64.b64encode(f"user:{password}".encode()).decode()
-        return int(agent.ask("GET", "/overlays", headers={"Authorization": f"Basic {login}"}).status)
+        answer = agent.ask("GET", "/overlays", headers={"Authorization": f"Basic {login}"})
+        return int(answer.status)
 
     def reload() -> tuple[int, list[str]]:
         answer = agent.ask("POST", "/v1/reload").json
