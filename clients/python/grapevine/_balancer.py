@@ -41,6 +41,7 @@ class Balancer:
     def __init__(self) -> None:
         self._avoided_until: dict[str, float] = {}  # Has only listed instances.
         self._unanswered: dict[str, int] = {}
+        self.failing: set[str] = set()  # The keys of the instances that fail their checks.
         self._budget = _BUDGET_MAX
         self._calls = itertools.count(1)
         self.update({})
@@ -110,9 +111,11 @@ class Attempts:
         self._repetitions_left = _REPETITIONS_MAX if is_idempotent else 0
         self._tried: list[str] = []
 
-    def can_repeat_unlisted(self, now: float) -> bool:
-        """Whether its instance has left the list, and another attempt would follow."""
+    def can_leave_failing(self, now: float) -> bool:
+        """Whether its instance is unlisted and fails its checks, and another attempt can follow."""
         if self._balancer.has(self.instance) or len(self._tried) + 1 == _ATTEMPTS_MAX:
+            return False
+        if key_of(self.instance) not in self._balancer.failing:  # It changes before the list.
             return False
         return bool(self._repetitions_left and self._balancer.pick(now, self._tried))
 

@@ -37,7 +37,7 @@ class SharedList(Part):
     _continues_in_child = True
 
     def __init__(self, session: Session, name: str, tags: Sequence[str]) -> None:
-        super().__init__(session, {"name": name, "tags": list(tags)})
+        super().__init__(session, {"name": name, "tags": list(tags), "with_failing": True})
         self._key = (name, frozenset(tags))
         self.service = name
         self.lookup_count = 0  # A number, so that a lookup that is dropped keeps no memory.
@@ -158,6 +158,9 @@ class SharedList(Part):
         self.saved.save([])
 
     def _deliver(self, item: Json) -> None:
+        if item["type"] == "failing":
+            kept = set() if item["is_whole"] else self.balancer.failing
+            self.balancer.failing = kept.difference(item["removed"]).union(item["added"])
         if item["type"] != "instances":
             return
         if item["is_whole"]:

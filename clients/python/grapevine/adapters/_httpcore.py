@@ -14,7 +14,7 @@ import httpx
 
 from .._http import cut
 from . import _rules
-from ._status import unanswered
+from ._unanswered import unanswered
 
 
 def adapt(transport: Any, verified_name: str, options: list[tuple[int, int, int]]) -> None:

@@ -18,7 +18,7 @@ from .. import _client, aio
 from .._errors import Error, NoAnswer, NotSent
 from .._values import Instance
 from . import _httpcore, _rules
-from ._status import FAILS_CHECKS, DaemonStatus, Unanswered
+from ._unanswered import FAILS_CHECKS, Unanswered, WaitingReads
 
 __all__ = ["AsyncClient", "Client"]
 
@@ -111,7 +111,7 @@ class _Services(Generic[_Transport]):
     ) -> None:
         self._client, self._owns_client = client or _client.Client(), client is None
         self._lookups = _rules.RecentLookups(self._client._session)
-        self._status = DaemonStatus(self._client._session)
+        self._reads = WaitingReads(self._client._session)
         self._has_http2 = bool(given.get("http2"))
         self._given: _Transport | None = given.get("transport")
         tls = {key: given[key] for key in ("verify", "cert", "trust_env") if key in given}
@@ -168,7 +168,7 @@ class _BlockingServices(_Services[httpx.BaseTransport], httpx.BaseTransport):
             # With HTTP/2, the end of the connection would also end other requests.
             method = None if self._has_http2 else call.request.method
             request = call.request_for(target, pool is self._given)
-            with Unanswered(self._status, method, call.seconds) as waiting:
+            with Unanswered(self._reads, method, call.seconds) as waiting:
                 response = pool.handle_request(_within(waiting.rest_seconds(), request))
             if waiting.is_ended:
                 response.close()
@@ -235,7 +235,7 @@ class _AsyncServices(_Services[httpx.AsyncBaseTransport], httpx.AsyncBaseTranspo
 
         try:
             async with limit:
-                with Unanswered(self._status, request.method, timeout) as waiting:
+                with Unanswered(self._reads, request.method, timeout) as waiting:
                     waiting.interrupt = interrupt
                     return await pool.handle_async_request(_within(waiting.rest_seconds(), request))
         except (TimeoutError, asyncio.CancelledError):

@@ -23,7 +23,8 @@ from .._errors import Error, NoAnswer, NotSent
 from .._http import cut
 from .._values import Instance
 from . import _rules
-from ._status import FAILS_CHECKS, DaemonStatus, Unanswered, unanswered
+from ._known_names import is_known
+from ._unanswered import FAILS_CHECKS, Unanswered, WaitingReads, unanswered
 
 __all__ = ["mount"]
 
@@ -39,10 +40,10 @@ def mount(session: _Session, client: Client | None = None) -> _Session:
     Without `client` it makes one, which is closed with the session.
     """
     lookups = _rules.RecentLookups((used := client or Client())._session)
-    status = DaemonStatus(used._session)
+    reads = WaitingReads(used._session)
     for prefix, adapter in list(session.adapters.items()):
         if isinstance(adapter, HTTPAdapter):
-            session.mount(prefix, _Adapter(adapter, lookups, status, None if client else used))
+            session.mount(prefix, _Adapter(adapter, lookups, reads, None if client else used))
     return session
 
 
@@ -112,12 +113,12 @@ class _Adapter(BaseAdapter):
         self,
         given: HTTPAdapter,
         lookups: _rules.RecentLookups,
-        status: DaemonStatus,
+        reads: WaitingReads,
         own_client: Client | None,
     ) -> None:
         super().__init__()
         self._given, self._lookups, self._own_client = given, lookups, own_client
-        self._status = status
+        self._reads = reads
         self._direct = _rules.copy(given)
         self._direct.max_retries = urllib3.Retry(0, read=False)  # They could send a POST twice.
         self._direct.poolmanager = _Pools(_POOLS_MAX, **given.poolmanager.connection_pool_kw)
@@ -130,14 +131,14 @@ class _Adapter(BaseAdapter):
         name = authority.removesuffix(f":{_rules.DEFAULT_PORTS.get(url.scheme)}")
         timeout = others[1] if len(others) > 1 else options.get("timeout")
         if not _rules.is_service(name) or (
-            name != authority and not self._status.knows(name, _seconds(timeout))
+            name != authority and not is_known(self._lookups._session, name, _seconds(timeout))
         ):
             return self._given.send(request, *others, **options)
         options.update(zip(("stream", "timeout", "verify", "cert"), others), proxies=None)
         call = _Call(self._direct, request, name, options)
         try:
             with self._lookups.borrow(name) as lookup:
-                attempt = functools.partial(call.attempt, self._status)
+                attempt = functools.partial(call.attempt, self._reads)
                 answer = lookup.call(
                     attempt, is_idempotent=call.is_idempotent, timeout=_seconds(timeout)
                 )
@@ -178,13 +179,13 @@ class _Call:
         self.is_idempotent = size is not None and given.method in _rules.IDEMPOTENT_METHODS
         self.busy_answer: requests.Response | None = None  # The 503 of the last attempt.
 
-    def attempt(self, status: DaemonStatus, instance: Instance) -> requests.Response:
+    def attempt(self, reads: WaitingReads, instance: Instance) -> requests.Response:
         if self.busy_answer is not None:
             self.busy_answer.close()
             self.busy_answer = None
         token = _attempt.set(attempt := _Attempt(instance, self._has_small_body))
         try:
-            with Unanswered(status, self._request.method, self._seconds) as waiting:
+            with Unanswered(reads, self._request.method, self._seconds) as waiting:
                 if rest := waiting.rest_seconds():
                     self._options["timeout"] = rest
                 answer = self._adapter.send(self._request, **self._options)
