@@ -41,6 +41,7 @@ type list struct {
 
 	failedAt map[target]time.Time // Only of listed instances.
 	watches  map[*watch]struct{}  // One for each unanswered request of a transport.
+	failing  map[string]bool      // The keys of the instances that fail their checks.
 	isProbed map[target]bool
 	spent    int // Of the budget, in calls.
 
@@ -218,6 +219,7 @@ func (l *list) noteDepartures() {
 	}
 	for each := range l.watches {
 		l.probeIfUnlisted(each)
+		l.endIfFailing(each)
 	}
 }
 
@@ -226,6 +228,9 @@ func (l *list) body() any { return l.wanted }
 func (l *list) refused() { l.saved.delete() }
 
 func (l *list) take(item *wireItem, line []byte) error {
+	if item.Type == "failing" {
+		return l.takeFailing(line)
+	}
 	if item.Type != "instances" || l.err != nil {
 		return nil
 	}
@@ -259,6 +264,27 @@ func (l *list) take(item *wireItem, line []byte) error {
 	// A program may end right after its first call, so the file is written before that.
 	l.saved.save(now, asSent)
 	l.replace(now)
+	return nil
+}
+
+func (l *list) takeFailing(line []byte) error {
+	news, err := decode[struct {
+		IsWhole        bool `json:"is_whole"`
+		Added, Removed []string
+	}](line)
+	if err != nil {
+		return err
+	}
+	if news.IsWhole {
+		l.failing = map[string]bool{}
+	}
+	for _, key := range news.Removed {
+		delete(l.failing, key)
+	}
+	for _, key := range news.Added {
+		l.failing[key] = true
+	}
+	l.noteDepartures()
 	return nil
 }
 

@@ -10,10 +10,11 @@ import (
 
 // listRegistry gives equal lookups one list, and ends that list with the last of them.
 type listRegistry struct {
-	session *session
-	saved   *savedLists
-	mutex   sync.Mutex
-	byKey   map[string]*list
+	session    *session
+	saved      *savedLists
+	mutex      sync.Mutex
+	byKey      map[string]*list
+	existences []*existence // The oldest comes first.
 }
 
 // holder counts the open lookups of one list and one context. Nothing refers to the lookups
@@ -84,11 +85,12 @@ func (r *listRegistry) add(key, name string, tags []string) *list {
 	l := &list{
 		service:   name,
 		createdAt: time.Now(),
-		wanted:    object{"name": name, "tags": tags},
+		wanted:    object{"name": name, "tags": tags, "with_failing": true},
 		inserted:  make(chan struct{}),
 		filled:    make(chan struct{}),
 		failedAt:  map[target]time.Time{},
 		watches:   map[*watch]struct{}{},
+		failing:   map[string]bool{},
 		isProbed:  map[target]bool{},
 		saved:     savedList{savedLists: r.saved, key: key},
 		key:       key,

@@ -16,7 +16,10 @@ const (
 	failedProbesMax = 2
 )
 
-var errHostLost = errors.New("its host is lost")
+var (
+	errHostLost    = errors.New("its host is lost")
+	errFailsChecks = errors.New("it fails its checks")
+)
 
 // watch is an unanswered attempt. Until its instance leaves the list, it needs neither a goroutine
 // nor a timer. The mutex of the list guards it.
@@ -33,6 +36,7 @@ func (l *list) beginWatch(w *watch) {
 	l.read(func() {
 		l.watches[w] = struct{}{}
 		l.probeIfUnlisted(w)
+		l.endIfFailing(w)
 	})
 }
 
@@ -42,6 +46,17 @@ func (l *list) endWatch(w *watch) (reason error) {
 		reason = w.reason
 	})
 	return reason
+}
+
+// endIfFailing needs the mutex. It ends a GET or HEAD that another instance can answer.
+func (l *list) endIfFailing(w *watch) {
+	if len(l.failing) == 0 || w.read == nil || w.read.wasCut || !l.failing[w.instance.key()] {
+		return
+	}
+	if !l.has(w.instance.target()) && w.read.canRepeatUnlisted() {
+		w.reason, w.read.wasCut = errFailsChecks, true
+		w.cancel()
+	}
 }
 
 // probeIfUnlisted needs the mutex. All attempts at one instance share one goroutine.
@@ -58,7 +73,6 @@ func (l *list) probe(at target, dial dialer, scheme string) {
 	defer cancel()
 	results := make(chan bool)
 	connect := func() {
-		go l.endReadsIfFailing(ctx, at)
 		select {
 		case results <- isUnreachable(ctx, dial, address):
 		case <-ctx.Done():

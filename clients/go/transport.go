@@ -25,7 +25,6 @@ const (
 // http.DefaultTransport. The result keeps connections and lookups, so make it once.
 func (c *Client) Transport(base *http.Transport) http.RoundTripper {
 	t := &transport{lists: c.lists, others: base, settings: base, routes: map[string]*route{}}
-	t.known.lists = c.lists
 	if base == nil {
 		t.others = http.DefaultTransport
 		if t.settings, _ = t.others.(*http.Transport); t.settings == nil {
@@ -37,7 +36,6 @@ func (c *Client) Transport(base *http.Transport) http.RoundTripper {
 
 type transport struct {
 	lists    *listRegistry
-	known    knownNames
 	others   http.RoundTripper
 	settings *http.Transport
 
@@ -60,7 +58,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return t.others.RoundTrip(request)
 	}
 	name := strings.ToLower(request.URL.Hostname())
-	if request.URL.Port() != "" && !t.known.has(request.Context(), name) {
+	if request.URL.Port() != "" && !t.lists.knows(request.Context(), name) {
 		return t.others.RoundTrip(request)
 	}
 	r := t.acquire(name)
