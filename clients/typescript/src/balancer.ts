@@ -1,6 +1,6 @@
 // Which instance gets a request, and when it is repeated. It has no clock and no connection.
 import { NoAnswer, NotSent } from "./errors.js";
-import type { Instance, ListedInstance } from "./values.js";
+import type { Instance } from "./values.js";
 
 // All libraries have these values: see "Calls" in clients/conformance/README.md.
 const AVOID_MS = 10_000;
@@ -9,7 +9,7 @@ const REPETITIONS_PER_CALL_MAX = 2;
 const BUDGET_MAX = 500;
 const CALLS_PER_REPETITION = 5;
 
-const keyOf = ({ host_id, id }: Instance) => `${host_id}/${id}`;
+export const keyOf = ({ host_id, id }: Instance) => `${host_id}/${id}`;
 
 export function byWeight<T extends Instance>(instances: readonly T[]): T | undefined {
   let left = Math.random() * instances.reduce((sum, { weight }) => sum + weight, 0);
@@ -19,14 +19,14 @@ export function byWeight<T extends Instance>(instances: readonly T[]): T | undef
 /** The instances of one service, their recent failures, and the budget of repetitions. */
 export class Balancer {
   /** Also those that this host avoids. */
-  byKey = new Map<string, ListedInstance>();
-  usable: readonly ListedInstance[] = [];
+  byKey = new Map<string, Instance>();
+  usable: readonly Instance[] = [];
   /** It has only keys of `usable`, which limits its size. */
   readonly #failedAt = new Map<string, number>();
   #budget = BUDGET_MAX;
   #calls = 0;
 
-  update(changed: ListedInstance[], removed: string[]): void {
+  update(changed: Instance[], removed: string[]): void {
     for (const key of removed) this.byKey.delete(key);
     for (const each of changed) this.byKey.set(keyOf(each), each);
     this.byKey = new Map([...this.byKey].sort(([one], [other]) => (one < other ? -1 : 1)));
@@ -38,7 +38,7 @@ export class Balancer {
     return this.#isUsable(keyOf(instance));
   }
 
-  pick(now: number, among = this.usable): ListedInstance | undefined {
+  pick(now: number, among = this.usable): Instance | undefined {
     if (!this.#failedAt.size) return byWeight(among);
     for (const [key, at] of this.#failedAt) if (now - at >= AVOID_MS) this.#failedAt.delete(key);
     return byWeight(among.filter((each) => !this.#failedAt.has(keyOf(each)))) ?? byWeight(among);
@@ -83,7 +83,7 @@ export class Attempts {
   }
 
   /** Records the error of an attempt. Returns the instance for the next one, if one follows. */
-  after(instance: Instance, error: unknown, now: number): ListedInstance | undefined {
+  after(instance: Instance, error: unknown, now: number): Instance | undefined {
     if (!(error instanceof NotSent || error instanceof NoAnswer)) return undefined;
     this.balancer.failed(instance, now);
     if (this.#tried.length >= INSTANCES_PER_CALL_MAX) return undefined;

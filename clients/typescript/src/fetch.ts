@@ -1,8 +1,8 @@
 // Lets Node's fetch call services by name. It chooses the instance below fetch, in a dispatcher, so
 // redirects, the Host header, certificates and `response.url` all have the name of the service.
 import type { Client } from "./client.js";
-import { DaemonStatus } from "./daemon_status.js";
 import { FetchCall } from "./fetch_call.js";
+import { KnownNames } from "./known_names.js";
 import type { SharedList } from "./shared_lists.js";
 import { type Dispatcher, globalDispatcher } from "./undici.js";
 import { abortable } from "./waiting.js";
@@ -22,7 +22,7 @@ export function fetchByName(client: Client): typeof fetch {
   }
   const plainFetch = fetch; // The application may replace the global one with the result.
   const recent = new Map<string, SharedList>(); // The one that was used last is at the end.
-  const status = new DaemonStatus(client._lists);
+  const known = KnownNames.of(client._lists);
   let latest: SharedList | undefined;
 
   function listOf(name: string): SharedList {
@@ -44,7 +44,7 @@ export function fetchByName(client: Client): typeof fetch {
       const dispatcher = given ?? globalDispatcher(handler);
       const name = serviceOf(options.origin); // A redirect can lead to any host.
       if (!name) return dispatcher.dispatch(options, handler);
-      void new FetchCall(listOf(name), status, dispatcher, options, handler).start();
+      void new FetchCall(listOf(name), dispatcher, options, handler).start();
       return true;
     },
   });
@@ -61,7 +61,7 @@ export function fetchByName(client: Client): typeof fetch {
     const name = serviceOf(url);
     if (!name) return plainFetch(input, init);
     if (!WITH_PORT.test(url)) return fetchService(input, init);
-    return abortable(status.knows(name), init?.signal ?? undefined).then((isKnown) =>
+    return abortable(known.has(name), init?.signal ?? undefined).then((isKnown) =>
       (isKnown ? fetchService : plainFetch)(input, init),
     );
   };

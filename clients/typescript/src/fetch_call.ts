@@ -1,12 +1,11 @@
 import { buffer } from "node:stream/consumers";
-import { Attempts } from "./balancer.js";
-import { type DaemonStatus, FAILING_INTERVAL_MS } from "./daemon_status.js";
+import { Attempts, keyOf } from "./balancer.js";
 import { NoAnswer, NotSent, toError } from "./errors.js";
 import { CONNECT_MS, type Target, tryToConnect, watchHost } from "./host_probe.js";
 import type { SharedList } from "./shared_lists.js";
 import { observe, onCancel, reject } from "./undici.js";
 import type { Abort, Dispatcher, DispatchOptions, DispatchHandler } from "./undici.js";
-import type { ListedInstance } from "./values.js";
+import type { Instance } from "./values.js";
 import { runAt } from "./waiting.js";
 
 const COPIED_BODY_BYTES_MAX = 16 << 20; // Nothing special in this value.
@@ -24,12 +23,11 @@ const CLOSED_BY_PEER = new Set(["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"]);
 const LOCATION = /^((?:https?:)?\/\/)([^/?#:]+):(\d+)([/?#].*)?$/i;
 
 interface Attempt {
-  instance: ListedInstance;
+  instance: Instance;
   /** While it is absent, the attempt has no connection and has sent nothing. */
   abort?: Abort;
   cancelTimer?: () => void;
   stopProbe?: () => void;
-  failingTimer?: ReturnType<typeof setInterval>;
 }
 
 /** One request of fetch to a service. It has one attempt at a time. */
@@ -43,7 +41,6 @@ export class FetchCall {
 
   constructor(
     private readonly list: SharedList,
-    private readonly status: DaemonStatus,
     private readonly dispatcher: Dispatcher,
     private options: DispatchOptions,
     private readonly handler: DispatchHandler,
@@ -75,7 +72,7 @@ export class FetchCall {
     }
   }
 
-  #send(instance: ListedInstance): void {
+  #send(instance: Instance): void {
     const attempt: Attempt = { instance };
     this.#current = attempt;
     const origin = this.#isSecure ? instance.url.replace("http:", "https:") : instance.url;
@@ -107,7 +104,7 @@ export class FetchCall {
     return this.options.origin.startsWith("https:");
   }
 
-  #targetOf({ address, port }: ListedInstance): Target {
+  #targetOf({ address, port }: Instance): Target {
     return { host: address, port: port || (this.#isSecure ? 443 : 80) };
   }
 
@@ -135,17 +132,10 @@ export class FetchCall {
     attempt.stopProbe ??= watchHost(this.#targetOf(attempt.instance), () =>
       this.#failed(attempt, new Error("its host is lost")),
     );
-    if (this.#wasCut || attempt.failingTimer) return;
-    if (!["GET", "HEAD"].includes(this.options.method)) return;
-    const check = () => void this.#replaceIfFailing(attempt);
-    attempt.failingTimer = setInterval(check, FAILING_INTERVAL_MS).unref();
-    check();
-  }
-
-  async #replaceIfFailing(attempt: Attempt): Promise<void> {
-    const isFailing = await this.status.isFailing(attempt.instance);
-    // Without the timer, it has been answered, abandoned or listed again.
-    if (isFailing && attempt.failingTimer) this.#wasCut = this.#tryAnother(attempt, new NoAnswer());
+    if (this.#wasCut || !["GET", "HEAD"].includes(this.options.method)) return;
+    if (this.list.failing.has(keyOf(attempt.instance))) {
+      this.#wasCut = this.#tryAnother(attempt, new NoAnswer());
+    }
   }
 
   /** False if no other attempt may follow. */
@@ -167,7 +157,7 @@ export class FetchCall {
   }
 
   /** A server can build a URL from the Host header and its own port, which would be no service. */
-  #withoutPort(location: string, instance: ListedInstance): string {
+  #withoutPort(location: string, instance: Instance): string {
     const [, start, host, port, rest = ""] = LOCATION.exec(location) ?? [];
     const isOwn =
       host?.toLowerCase() === this.list.service && Number(port) === this.#targetOf(instance).port;
@@ -223,8 +213,7 @@ export class FetchCall {
 
 function stopProbe(attempt: Attempt): void {
   attempt.stopProbe?.();
-  clearInterval(attempt.failingTimer);
-  attempt.stopProbe = attempt.failingTimer = undefined;
+  attempt.stopProbe = undefined;
 }
 
 function lengthOf(headers: Record<string, string>): number {

@@ -2,7 +2,7 @@ import { Attempts, byWeight, type Balancer } from "./balancer.js";
 import { Closable, signalOfClose } from "./closable.js";
 import { Closed } from "./errors.js";
 import type { SharedList } from "./shared_lists.js";
-import type { Abortable, CallOptions, Instance, ListedInstance } from "./values.js";
+import type { Abortable, CallOptions, Instance } from "./values.js";
 import { abortable, msUntil, runAt } from "./waiting.js";
 import { encoder } from "./wire.js";
 
@@ -44,7 +44,7 @@ export class Lookup extends Closable implements AsyncIterable<Instance[]> {
   }
 
   /** Like `random`, without the instances that have failed, unless all have. */
-  pick(): ListedInstance | undefined {
+  pick(): Instance | undefined {
     return this.#use().pick(performance.now());
   }
 
@@ -59,7 +59,7 @@ export class Lookup extends Closable implements AsyncIterable<Instance[]> {
    * attempt, the signal of `send` aborts, and the call rejects with a `TimeoutError`.
    */
   async call<T>(
-    send: (instance: ListedInstance, signal: AbortSignal) => T | Promise<T>,
+    send: (instance: Instance, signal: AbortSignal) => T | Promise<T>,
     { isIdempotent = false, timeoutMs, signal }: CallOptions = {},
   ): Promise<T> {
     const deadline = performance.now() + (timeoutMs ?? (signal ? Infinity : this.#timeoutMs));

@@ -1,6 +1,6 @@
 import type { Http } from "./http.js";
 import type { ListStore } from "./platform.js";
-import type { ListedInstance } from "./values.js";
+import type { Instance } from "./values.js";
 import { readInstance, type WireInstance } from "./wire.js";
 
 const RENEWAL_MS = 60_000; // All libraries have this value.
@@ -19,8 +19,8 @@ export class SavedList {
   ) {}
 
   /** Empty if there is no usable file. */
-  load(): ListedInstance[] {
-    let instances: ListedInstance[] = [];
+  load(): Instance[] {
+    let instances: Instance[] = [];
     this.#use(this.http.listStore, (store) => {
       const content = store.read(this.key);
       if (content === undefined) return;
@@ -31,7 +31,7 @@ export class SavedList {
     return instances;
   }
 
-  save(listed: Iterable<ListedInstance>): void {
+  save(listed: Iterable<Instance>): void {
     this.#use(this.http.listStore, (store) => {
       store.unmarkWaited(this.key);
       // The daemon has not sent these two fields.
@@ -92,7 +92,7 @@ export class SavedList {
   }
 }
 
-function readList(content: string): ListedInstance[] {
+function readList(content: string): Instance[] {
   const { instances } = JSON.parse(content) as { instances: WireInstance[] };
   const isInstance = (each?: WireInstance) => each?.id && each.host_id && each.weight > 0;
   if (!Array.isArray(instances) || !instances.every(isInstance)) {

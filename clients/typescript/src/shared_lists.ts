@@ -3,7 +3,7 @@ import { Balancer } from "./balancer.js";
 import { NoInstance, Refused, toError, Unavailable } from "./errors.js";
 import { SavedList } from "./saved_list.js";
 import { Part, type Session } from "./session.js";
-import type { ListedInstance } from "./values.js";
+import type { Instance } from "./values.js";
 import { msUntil, runAt } from "./waiting.js";
 import { readInstance, type WireItem } from "./wire.js";
 
@@ -18,6 +18,8 @@ const keyOf = (name: string, sortedTags: string[]) => JSON.stringify([name, sort
 /** It counts its users and has no reference to them, so an unclosed lookup keeps no memory. */
 export class SharedList extends Part {
   readonly balancer = new Balancer();
+  /** The keys of the instances that fail their checks. */
+  readonly failing = new Set<string>();
   /** It is 0 until the first list arrives. */
   version = 0;
   #users = 0;
@@ -37,7 +39,7 @@ export class SharedList extends Part {
     private readonly saved: SavedList,
     private readonly onEnd: () => void,
   ) {
-    super(session, "lookups", { name: service, tags });
+    super(session, "lookups", { name: service, tags, with_failing: true });
     this.#add().catch((error) => this.end(toError(error)));
   }
 
@@ -77,7 +79,7 @@ export class SharedList extends Part {
   }
 
   /** The instance for the first attempt of a call. */
-  pickOrThrow(): ListedInstance {
+  pickOrThrow(): Instance {
     if (this.error) throw this.error;
     const now = performance.now();
     this.noteUse(now);
@@ -90,6 +92,11 @@ export class SharedList extends Part {
 
   /** @internal */
   take(item: WireItem): void {
+    if (item.type === "failing") {
+      if (item.is_whole) this.failing.clear();
+      for (const key of item.removed) this.failing.delete(key);
+      for (const key of item.added) this.failing.add(key);
+    }
     if (item.type !== "instances") return;
     const removed = item.is_whole ? [...this.balancer.byKey.keys()] : item.removed;
     this.balancer.update(item.changed.map(readInstance), removed);

@@ -1,15 +1,6 @@
 // The daemon's JSON, where it differs from what applications get.
 import { checkBytes } from "./arguments.js";
-import type {
-  Check,
-  Data,
-  Entry,
-  Event,
-  Instance,
-  Item,
-  ListedInstance,
-  Payload,
-} from "./values.js";
+import type { Check, Data, Entry, Event, Instance, Item, Payload } from "./values.js";
 
 export type WirePayload = { payload?: string; payload_base64?: string };
 export type WireValue = { key: string; value?: string | null; value_base64?: string };
@@ -33,6 +24,8 @@ export type WireItem = { subscription?: string; cursor?: string; cause?: string 
   | { type: "session"; id: string; heartbeat_ms: number }
   | WireBatch
   | { type: "instances"; is_whole: boolean; changed: WireInstance[]; removed: string[] }
+  | { type: "failing"; is_whole: boolean; added: string[]; removed: string[] }
+  | { type: "existence"; is_service: boolean }
   | { type: "keys"; is_whole: boolean; changed: WireEntry[]; removed: string[] }
   | { type: "stale"; problem: { status: number; detail: string; cure?: string; field?: string } }
   | { type: "query"; query: WireQuery }
@@ -93,7 +86,7 @@ export function readEntry(entry: WireEntry): Entry {
   return { ...entry, value: value?.payload, text: value?.text };
 }
 
-export function readInstance(instance: WireInstance): ListedInstance {
+export function readInstance(instance: WireInstance): Instance {
   const { address, port } = instance;
   const authority = (address.includes(":") ? `[${address}]` : address) + (port ? `:${port}` : "");
   const url = `http://${authority.replaceAll("%", "%25")}`;
