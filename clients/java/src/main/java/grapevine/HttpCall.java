@@ -33,7 +33,6 @@ final class HttpCall<T> {
   private final TimeLimit listLimit;
   private final Attempts attempts;
   private final HostProbes probes;
-  private final DaemonStatus status;
   private final CompletableFuture<HttpResponse<T>> result = new CompletableFuture<>();
   private final List<HttpAttempt<T>> begun = new ArrayList<>();
   // The attempt whose answer counts, or null. The stream's thread reads it without the lock.
@@ -47,16 +46,9 @@ final class HttpCall<T> {
    * It closes the lookup at its end. The timeout bounds the wait for a list if the request has
    * none.
    */
-  HttpCall(
-      HttpClient client,
-      HostProbes probes,
-      DaemonStatus status,
-      HttpHop<T> hop,
-      Lookup lookup,
-      Duration timeout) {
+  HttpCall(HttpClient client, HostProbes probes, HttpHop<T> hop, Lookup lookup, Duration timeout) {
     this.client = client;
     this.probes = probes;
-    this.status = status;
     this.hop = hop;
     list = lookup.list;
     firstInstances = list.balancer.instances();
@@ -151,15 +143,17 @@ final class HttpCall<T> {
   private void probeIfUnlisted() {
     var attempt = running;
     if (attempt == null || list.balancer.isListed(attempt.instance)) return;
+    if (hop.isRead() && !attempt.hasHead && !wasCut && list.isFailing(attempt.instance)) {
+      // Not on the stream's thread, which holds the lock of the list.
+      result
+          .defaultExecutor()
+          .execute(
+              () -> {
+                if (replaceUnanswered(attempt)) attempt.cancel();
+              });
+    }
     if (attempt.isProbed.getAndSet(true)) return;
     probes.isLost(attempt.instance).thenAcceptAsync(isLost -> probed(attempt, isLost));
-    if (!hop.isRead() || attempt.hasHead || wasCut) return;
-    status
-        .isFailing(attempt.instance)
-        .thenAcceptAsync(
-            isFailing -> {
-              if (isFailing && replaceUnanswered(attempt)) attempt.cancel();
-            });
   }
 
   private synchronized boolean replaceUnanswered(HttpAttempt<T> attempt) {

@@ -9,6 +9,7 @@ import java.util.Set;
 final class Lookups {
   final Session session;
   final ListFolder folder;
+  final KnownNames known = new KnownNames(this);
   private final Map<ServiceList.Key, ServiceList> lists = new HashMap<>();
 
   Lookups(Session session) {

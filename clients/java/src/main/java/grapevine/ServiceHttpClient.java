@@ -41,7 +41,6 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   private final HttpClient plain;
   private final HttpClient direct;
   private final HostProbes probes = new HostProbes();
-  private final DaemonStatus status;
   private final Map<String, Lookup> recent = new LinkedHashMap<>(16, 0.75f, true);
   private boolean isClosed;
 
@@ -49,7 +48,6 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
   public ServiceHttpClient(Client client, HttpClient http) {
     this.client = client;
     plain = http;
-    status = new DaemonStatus(client.lookups);
     // This client follows no redirects: a failure to connect after one would look like a request
     // that was never sent. A proxy would hide such failures.
     var builder = newBuilder().version(http.version()).proxy(Builder.NO_PROXY);
@@ -156,8 +154,10 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
     URI uri = hop.request.uri();
     boolean isPossible = mayBeService(uri);
     if (!isPossible || uri.getPort() < 0) return CompletableFuture.completedFuture(isPossible);
-    return status
-        .knows(uri.getHost().toLowerCase(Locale.ROOT))
+    return client
+        .lookups
+        .known
+        .has(uri.getHost().toLowerCase(Locale.ROOT))
         .completeOnTimeout(false, hop.limit.nanosLeft() / 2, TimeUnit.NANOSECONDS);
   }
 
@@ -219,7 +219,7 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
               + " name of DNS");
     }
     try {
-      return new HttpCall<>(direct, probes, status, hop, open(name), client.timeout());
+      return new HttpCall<>(direct, probes, hop, open(name), client.timeout());
     } catch (Closed closed) {
       throw new IOException("the client is closed", closed);
     }

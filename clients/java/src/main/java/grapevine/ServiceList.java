@@ -31,6 +31,7 @@ final class ServiceList extends Part {
   volatile long version;
   long lookupCount; // Guarded by the lock of Lookups.
   private final Map<String, Listed> byKey = new TreeMap<>();
+  private final Set<String> failing = ConcurrentHashMap.newKeySet(); // The keys of instances.
   private final SavedList saved;
   private boolean hasReadSaved;
   private Future<?> savedTimer; // Null unless it has been set.
@@ -42,13 +43,21 @@ final class ServiceList extends Part {
   private record Listed(Instance instance, Json sent) {}
 
   ServiceList(Session session, Key key, SavedList saved) {
-    super(session, "lookups", Map.of("name", key.service(), "tags", key.tags()));
+    super(
+        session,
+        "lookups",
+        Map.of("name", key.service(), "tags", key.tags(), "with_failing", true));
     this.key = key;
     this.saved = saved;
   }
 
   boolean isStale() {
     return error != null || !session.isLive(listedIn);
+  }
+
+  /** False for an instance that drains. */
+  boolean isFailing(Instance instance) {
+    return failing.contains(instance.key());
   }
 
   /** Each use of the list goes through here, so that a stale one is logged and its file is kept. */
@@ -109,6 +118,7 @@ final class ServiceList extends Part {
 
   @Override
   void take(Json item) {
+    if (item.text("type").equals("failing")) takeFailing(item);
     if (!item.text("type").equals("instances")) return;
     if (item.is("is_whole") || listedIn.isEmpty()) byKey.clear();
     item.each("removed").forEach(removed -> byKey.remove(removed.text()));
@@ -144,6 +154,14 @@ final class ServiceList extends Part {
       if (savedTimer != null) savedTimer.cancel(false);
     }
     listeners.forEach(Runnable::run);
+  }
+
+  private void takeFailing(Json item) {
+    if (item.is("is_whole")) failing.clear();
+    item.each("removed").map(Json::text).forEach(failing::remove);
+    item.each("added").map(Json::text).forEach(failing::add);
+    // Before the first list, a listener would take this for its arrival.
+    if (version > 0) listeners.forEach(Runnable::run);
   }
 
   private void takeSaved() {
