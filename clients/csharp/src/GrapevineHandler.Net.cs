@@ -17,7 +17,6 @@ namespace Grapevine {
     private readonly SocketsHttpHandler settings;
     private readonly HttpMessageInvoker others;
     private readonly SenderTable instances;
-    private readonly DaemonStatus status;
 
     /// <summary>The settings also apply to services, except for the proxy. Disposing the handler
     /// disposes the settings, but not the client.</summary>
@@ -26,7 +25,6 @@ namespace Grapevine {
       this.settings = settings ??= new();
       _ = settings.CookieContainer; // The first read makes it, and all senders must share one.
       (lookups, others, instances) = (client.Lookups, new(settings), new(settings));
-      status = new(lookups);
     }
 
     protected override Task<HttpResponseMessage> SendAsync(
@@ -46,7 +44,8 @@ namespace Grapevine {
     }
 
     private async ValueTask<bool> IsService(Uri uri, CancellationToken token) => MayBeService(uri)
-      && (!HasPort(uri) || await status.Knows(uri.Host).WaitAsync(token).ConfigureAwait(false));
+      && (!HasPort(uri)
+        || await lookups.Known.Has(uri.Host).WaitAsync(token).ConfigureAwait(false));
 
     // Uri hides a port that is the default of its scheme.
     private static bool HasPort(Uri uri) {
@@ -112,8 +111,8 @@ namespace Grapevine {
         return instances.Reserve(next.Instance).Attempt(list, next.Key,
           needsCopy ? Copy(request, content) : request,
           mayResend: mayRepeat && list.Balancer.Count == 1,
-          async () => mayCut && await status.IsFailing(next.Instance).ConfigureAwait(false)
-            && call.CanRepeatUnlisted(), whenCut: () => mayCut = false, token);
+          () => mayCut && list.IsFailing(next.Instance) && call.CanRepeatUnlisted(),
+          whenCut: () => mayCut = false, token);
       }, isIdempotent);
       return call.Run(Deadline.Never(token), token);
     }

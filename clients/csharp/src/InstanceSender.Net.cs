@@ -50,7 +50,7 @@ namespace Grapevine {
     /// if its host is lost, or if isReplaceable says so. The key is that of the instance in the
     /// list.</summary>
     public async Task<HttpResponseMessage> Attempt(ServiceList list, string key,
-      HttpRequestMessage request, bool mayResend, Func<Task<bool>> isReplaceable, Action whenCut,
+      HttpRequestMessage request, bool mayResend, Func<bool> isReplaceable, Action whenCut,
       CancellationToken token) {
       using var end = CancellationTokenSource.CreateLinkedTokenSource(token);
       var sending = Send(request, mayResend, end.Token);
@@ -59,12 +59,10 @@ namespace Grapevine {
         var changed = list.Watch.NextChange(() => false); // First, so that no change is missed.
         var lost = list.Balancer.Has(key) ? null
           : probe.IsLost(PortFor(request.RequestUri.Port), list.Session.Report);
-        var failing = lost == null ? null : isReplaceable();
-        await Task.WhenAny(sending, failing ?? changed).ConfigureAwait(false);
-        if (failing is { IsCompleted: true, Result: true }) {
+        if (lost != null && isReplaceable()) {
           reason = "it fails its checks";
           whenCut();
-        } else if (lost != null) await Task.WhenAny(sending, lost).ConfigureAwait(false);
+        } else await Task.WhenAny(sending, changed, lost ?? changed).ConfigureAwait(false);
         if (lost is { IsCompleted: true, Result: true }) reason = "its host is lost";
       }
       if (reason != null) end.Cancel();

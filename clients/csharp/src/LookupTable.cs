@@ -19,9 +19,15 @@ namespace Grapevine {
     public LookupTable(Session session) {
       this.session = session;
       folder = new ListFolder(session);
+#if NET
+      Known = new KnownNames(this);
+#endif
     }
 
     public Session Session => session;
+#if NET
+    public KnownNames Known { get; }
+#endif
 
     public async Task<Lookup> Open(string name, IEnumerable<string> tags, CancellationToken token) {
       token.ThrowIfCancellationRequested();

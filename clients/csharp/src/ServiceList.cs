@@ -31,10 +31,11 @@ namespace Grapevine {
     private readonly object changing = new object(); // The saved list must not follow the daemon's.
     private bool hasReadSaved, isFromDaemon;
     private volatile Snapshot current = new Snapshot(Array.Empty<Instance>(), null);
+    private readonly HashSet<string> failing = new HashSet<string>(); // The keys of instances.
     private long reportedSilence; // When the silence of the last warning began.
 
     public ServiceList(Dictionary<string, object> wanted, SavedList saved) : base("lookups") {
-      Wanted = wanted;
+      Wanted = new Dictionary<string, object>(wanted) { { "with_failing", true } };
       this.saved = saved;
     }
 
@@ -51,6 +52,11 @@ namespace Grapevine {
     public Task Adding { get; set; }
     public long Users { get; set; }
     public long LastUse { get; set; }
+
+    /// <summary>False for an instance that drains.</summary>
+    public bool IsFailing(Instance instance) {
+      lock (Watch) return failing.Contains(instance.Key);
+    }
 
     /// <summary>The current list. Warns once in each silence that it is stale.</summary>
     public Snapshot Use() {
@@ -82,6 +88,7 @@ namespace Grapevine {
       Task.Delay(FirstListMs).ContinueWith(_ => TakeSaved(), TaskScheduler.Default);
 
     internal override void Deliver(Json item) {
+      if (item["type"].Text == "failing") Watch.Update(() => TakeFailing(item));
       if (item["type"].Text != "instances") return;
       lock (changing) {
         var found = current.Available.Where(each => isFromDaemon && !item["is_whole"].IsTrue)
@@ -108,6 +115,12 @@ namespace Grapevine {
     internal override void End(Exception reason) {
       if (reason is RefusedException) saved.Delete();
       base.End(reason);
+    }
+
+    private void TakeFailing(Json item) {
+      if (item["is_whole"].IsTrue) failing.Clear();
+      failing.ExceptWith(item["removed"].Items.Select(key => key.Text));
+      failing.UnionWith(item["added"].Items.Select(key => key.Text));
     }
 
     private void TakeSaved() {
