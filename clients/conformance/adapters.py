@@ -289,13 +289,25 @@ def a_get_leaves_an_instance_that_fails_its_checks(caller: Caller) -> None:
     release.set()
 
 
+def a_get_leaves_when_only_the_reason_changes(caller: Caller) -> None:
+    caller.begin("GET", name := caller.checked_service(2), "hold/ok", **caller.cut_at_once)
+    port, release = caller.wait_until_held()
+    caller.callback(release.set)
+    caller.world.http("a", f"services/{name}-{port}/maintenance", "PUT", {"reason": "test"})
+    caller.world.http("a", f"services/{name}/confirm", "POST", {"drain": True})
+    caller.report(name, port, "critical")
+    same("an answer during the drain", caller.program.has_line(), False)
+    caller.world.http("a", f"services/{name}-{port}/maintenance", "DELETE")
+    same("arrivals", len(caller.finish(OK)), 2)
+
+
 def failing_checks_cut_a_call_only_once(caller: Caller) -> None:
     caller.begin("GET", name := caller.checked_service(3), "hold/hold", **caller.cut_at_once)
     for _ in range(2):
         port, release = caller.wait_until_held()
         caller.callback(release.set)
         caller.report(name, port, "critical")
-    time.sleep(1.2)  # An adapter asks for the reason twice a second.
+    time.sleep(1.2)  # Python looks at its waiting reads twice a second.
     same("a third attempt", not caller.backends.held.empty(), False)
     release.set()
     same("arrivals", len(caller.finish({"status": 200, "body": "hold"})), 2)
@@ -309,7 +321,7 @@ def other_requests_stay_at_an_instance_that_fails_its_checks(caller: Caller) -> 
         if is_drained:
             caller.world.http("a", f"services/{name}-{port}/maintenance", "PUT", {"reason": "test"})
         caller.report(name, port, "critical")
-        time.sleep(0.7)  # An adapter asks for the reason twice a second.
+        time.sleep(0.7)  # Python looks at its waiting reads twice a second.
         release.set()
         same(f"arrivals of a {method}", len(caller.finish({"status": 200, "body": "hold"})), 1)
 
@@ -370,6 +382,7 @@ CLAIMS: Sequence[Callable[[Caller], None]] = (
     only_the_status_503_is_repeated,
     a_slow_answer_of_a_draining_instance_arrives,
     a_get_leaves_an_instance_that_fails_its_checks,
+    a_get_leaves_when_only_the_reason_changes,
     failing_checks_cut_a_call_only_once,
     other_requests_stay_at_an_instance_that_fails_its_checks,
     the_last_128_names_are_kept,

@@ -11,13 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from adapters import ERROR, NAMES_KEPT, OK, Caller, same, start_adapter
+from adapters import ERROR, OK, Caller, same, start_adapter
 from backends import Backends
 from world import World, expect
 
 pytestmark = [pytest.mark.isolated, pytest.mark.timeout(1800)]
 
-MANY_HOSTS = [f"host-{number}" for number in range(NAMES_KEPT + 1)]
+# A session has at most 256 parts, so the last names work only if lookups are closed.
+MANY_HOSTS = [f"host-{number}" for number in range(257)]
 
 
 def check(adapter: Path) -> None:
@@ -27,14 +28,21 @@ def check(adapter: Path) -> None:
         def reached(name: str) -> str:
             return "service" if caller.send("GET", f"{name}:80", "ok/ok", OK) else "host"
 
-        for name in ("legacy", "late", *MANY_HOSTS):
+        for name in ("legacy", *MANY_HOSTS):
             same(name, reached(name), "host")
-        same("lookups for ordinary hosts", caller.world.counts("r")["lookups"], 0)
+        readers = caller.world.http("a", f"services/{MANY_HOSTS[-1]}/readers")["readers"]
+        same("readers of an ordinary host", readers, [])
+        before = caller.world.counts("r")["lookups"]
+        same("the last host again", reached(MANY_HOSTS[-1]), "host")
+        same("new lookups for it", caller.world.counts("r")["lookups"], before)
+        same("the name before its registration", reached("late"), "host")
         caller.register("Late", caller.ports[0])
         expect(lambda: reached("late"), "service")
 
         caller.register("drained", port := caller.ports[0])
         caller.world.http("a", f"services/drained-{port}/maintenance", "PUT", {"reason": "test"})
+        # That request is answered before the list has changed.
+        expect(lambda: caller.world.http("a", "services/drained")["instances"], [])
         caller.send("GET", "drained:80", "ok/ok", ERROR)
 
         for how in ("STOP", "KILL"):
@@ -56,7 +64,7 @@ def check_boot(adapter: Path) -> None:
         world.callback(program.kill)
         same("a host", program.obey("send", method="GET", url="http://legacy:80/"), OK)
         program.write(json.dumps({"do": "send", "method": "GET", "url": "http://early:80/"}))
-        time.sleep(2)  # The adapter's question to the daemon fails after one second.
+        time.sleep(2)  # The adapter's wait for the daemon's answer ends after one second.
         world.start("a")
         same(f"{adapter.name} before its daemon", json.loads(program.read()), OK)
 
