@@ -60,9 +60,6 @@ public:
                                             std::vector<Condition> conditions) = 0;
     /// Reads the configuration and the service files again, and replies when they are applied.
     virtual void reload(Reply<ReloadView> reply) = 0;
-    /// The paths of the service files that are published in this overlay and in another one.
-    [[nodiscard]] virtual std::vector<std::string> shared_service_files(
-        const std::string& overlay) const = 0;
     /// In the text format of Prometheus.
     virtual void metrics(Reply<std::string> reply) = 0;
     virtual void list_overlays(Reply<std::vector<OverlayView>> reply) = 0;

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "daemon/host/default_overlay.hpp"
 #include "daemon/host/definitions.hpp"
 #include "daemon/host/lockout.hpp"
 #include "daemon/host/overlay_layers.hpp"
@@ -44,10 +45,14 @@ Outcome<T> read_store(const fs::path& state_folder,
     return read(store);
 }
 
-Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& state_folder) {
-    return read_store<std::vector<control::OverlaySpec>>(state_folder, [](StoreGate& store) {
+/// Adds the stored overlays to `overlays`, and returns the choice that a start would make.
+Outcome<FirstOverlay> add_stored_overlays(const fs::path& state_folder,
+                                          std::set<std::string>& overlays) {
+    return read_store<FirstOverlay>(state_folder, [&](StoreGate& store) -> Outcome<FirstOverlay> {
         std::vector<std::string> damaged;  // A start leaves them out too.
-        return Definitions(store).load(damaged);
+        for (const control::OverlaySpec& spec : GV_TRY(Definitions(store).load(damaged)))
+            overlays.insert(spec.name);
+        return GV_TRY(FirstOverlay::load(store)).with(overlays);
     });
 }
 
@@ -169,17 +174,20 @@ ServiceFilesCheck check_service_files(const Config& config) {
             if (!overlays.contains(name)) unknown.insert(name);
         }
     }
-    if (!unknown.empty()) {
-        if (const auto stored = read_stored_overlays(config.state_folder)) {
-            for (const control::OverlaySpec& spec : *stored) overlays.insert(spec.name);
+    const auto names_none = [](const ServiceFile& file) { return file.overlays.empty(); };
+    std::optional<std::string> first;
+    if (!unknown.empty() || std::ranges::any_of(read.files, names_none)) {
+        if (const auto stored = add_stored_overlays(config.state_folder, overlays)) {
+            first = stored->of_files();
         } else {
-            check.warnings.push_back(
-                "it is not checked whether the overlays that service files name exist: " +
-                describe(stored.error()));
+            check.warnings.push_back("the overlays of service files are not checked: " +
+                                     describe(stored.error()));
             overlays.merge(unknown);
+            // Any overlay will do to check the rest of the files.
+            if (!overlays.empty()) first = *overlays.begin();
         }
     }
-    check.problems = select_service_files(read, overlays, {}).problems;
+    check.problems = select_service_files(read, overlays, first, {}).problems;
     return check;
 }
 

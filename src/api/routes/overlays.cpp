@@ -207,28 +207,6 @@ Outcome<std::vector<std::string>> decode_seeds(std::string_view json, Seeds seed
 
 namespace {
 
-/// The answer to creating or joining.
-struct EnteredOverlay {
-    control::OverlayView overlay;
-    std::vector<std::string> shared_service_files;
-};
-void add_fields(AnswerFields& to, const EnteredOverlay& entered) {
-    api::add_fields(to, entered.overlay);
-    to.name("EnteredOverlay");
-    to.add_optional("shared_service_files", entered.shared_service_files,
-                    {"The service files of this host that are published in another overlay, and "
-                     "now in this one too. Absent if there are none."});
-}
-
-std::string encode_entered(const std::weak_ptr<Service>& service,
-                           const control::OverlayView& overlay) {
-    EnteredOverlay entered{overlay, {}};
-    if (const auto alive = service.lock()) {
-        entered.shared_service_files = alive->control().shared_service_files(overlay.name);
-    }
-    return encode(entered);
-}
-
 void handle_list_overlays(Service& service, const CallPointer& call) {
     using Overlays = std::vector<control::OverlayView>;
     service.control().list_overlays(answer(call, [](const Call& asked, Overlays& list) {
@@ -245,10 +223,9 @@ void handle_create_overlay(Service& service, const CallPointer& call) {
     if (!spec) return call->refuse(spec.error());
     const auto allowed = authorize(call->caller, Scope::admin, spec->name);
     if (!allowed) return call->refuse(allowed.error());
-    const auto created = [weak = service.weak_from_this()](const Call& asked,
-                                                           const control::OverlayView& overlay) {
+    const auto created = [](const Call& asked, const control::OverlayView& overlay) {
         const std::string place = "/v1/overlays/" + percent_encoded(overlay.name);
-        asked.reply(encode_entered(weak, overlay), {{"location", place}});
+        asked.reply(encode(overlay), {{"location", place}});
     };
     service.control().create_overlay(*std::move(spec), answer(call, created));
 }
@@ -287,11 +264,7 @@ void handle_join_seeds(Service& service, const CallPointer& call) {
 void handle_join_token(Service& service, const CallPointer& call) {
     const auto token = decode<InvitationToken>(call->request.body);
     if (!token) return call->refuse(token.error());
-    const auto joined = [weak = service.weak_from_this()](const Call& asked,
-                                                          const control::OverlayView& overlay) {
-        asked.reply(encode_entered(weak, overlay));
-    };
-    service.control().join(token->token, answer(call, joined));
+    service.control().join(token->token, answer(call));
 }
 
 void handle_leave(Service& service, const CallPointer& call) {
@@ -332,7 +305,7 @@ Routes overlay_routes() {
             .about("Create an overlay", "Starts the overlay at once, and keeps its definition.")
             .on(Reach::body)
             .takes<CreationBody>()
-            .answers<EnteredOverlay>(201)
+            .answers<control::OverlayView>(201)
             .fails_with({Kind::not_found, Kind::conflict, Kind::unavailable}),
         Route("GET /v1/overlays/{overlay}", "getOverlay", handle_show_overlay)
             .about("Show an overlay", "Its settings, numbers of members, and counters.")
@@ -380,7 +353,7 @@ Routes overlay_routes() {
                    "the seeds.")
             .on(Reach::all_overlays)
             .takes<InvitationToken>()
-            .answers<EnteredOverlay>()
+            .answers<control::OverlayView>()
             .fails_with({Kind::not_found, Kind::conflict, Kind::unavailable}),
     };
 }

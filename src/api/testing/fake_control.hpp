@@ -358,9 +358,6 @@ public:
              control::ReloadView{{{.message = "web.toml: prot: unknown key", .cure = "write port"}},
                                  {"workers"}});
     }
-    std::vector<std::string> shared_service_files(const std::string& /*overlay*/) const override {
-        return {};
-    }
     void metrics(control::Reply<std::string> reply) override {
         give(std::move(reply), std::string("grapevine_members 2\n"));
     }

@@ -152,8 +152,6 @@ private:
         if (!sent && sent.error().problem.ends_with(":conflict"))
             offer_removal(token, sent.error());
         const json::value joined = GV_TRY(std::move(sent));
-        // Before the wait, because the overlay stays if no seed answers.
-        console.err << shared_files_note(joined);
         if (const auto invitation = daemon::parse_invitation(token)) {
             const json::array seeds(invitation->seeds.begin(), invitation->seeds.end());
             const Attempt<void> answered = await_answer(invitation->overlay, seeds);

@@ -148,7 +148,6 @@ struct OverlayCreate : OverlaySettingsCommand {
         if (text_at(wanted, "admission") == "required" && !file.empty() &&
             !wanted.contains("seeds"))
             GV_TRY_VOID(found(overlay, file));
-        console.err << shared_files_note(overlay);
         return print_overlay(overlay);
     }
 
@@ -257,9 +256,7 @@ private:
             return fail(ExitCode::failed, "there is no home folder for the operator's key",
                         "name a file for it with --operator-key FILE");
         }
-        const json::value overlay = GV_TRY(remote.send("POST", "/v1/overlays", wanted));
-        console.err << shared_files_note(overlay);
-        return overlay;
+        return remote.send("POST", "/v1/overlays", wanted);
     }
 
     /// So that they reach every host, also one whose invitation has lost its first part.
@@ -322,18 +319,6 @@ std::string overlays_table(const json::value& answer, const Paint& paint) {
                      {"LEFT", "/members_left", kRight, count_in(Style::dim)},
                      {"FROM", "/origin", {}, show_text, kFlowing}},
                     paint);
-}
-
-std::string shared_files_note(const json::value& overlay) {
-    std::string paths;
-    for (const json::value& path : items_at(overlay, "shared_service_files")) {
-        paths += fmt::format("  {}\n", safe_text(text_of(path)));
-    }
-    if (paths.empty()) return {};
-    return fmt::format(
-        "the services of these files are published in {} too:\n{}to keep one out of it, add "
-        "overlays = [\"NAME\"] to its file, and run: grapevine reload\n",
-        safe_text(text_at(overlay, "name")), paths);
 }
 
 void add_init(Commands& commands) {

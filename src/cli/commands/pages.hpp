@@ -22,9 +22,6 @@ std::string rows_cut(const json::value& answer);
 /// Which member reaches which, as a matrix and in words.
 std::string reachability_page(const json::value& answer, const Paint& paint);
 
-/// For the answer to creating or joining an overlay; empty if no file is published in another too.
-std::string shared_files_note(const json::value& overlay);
-
 /// Seeds as people paste them, as the API takes them.
 Attempt<json::array> checked_seeds(Texts pasted);
 

@@ -222,7 +222,6 @@ Outcome<void> Host::report_conditions(const std::string& overlay, const std::str
 
 void Host::watch_conditions() {
     constexpr Duration kLookInterval = std::chrono::seconds(1);
-    launcher_.default_overlay().follow();
     select_services();
     conditions_.expire_reports(loop_.now());
     conditions_.update(runtime::wall_now(), find_conditions());
@@ -322,8 +321,11 @@ std::set<std::string> Host::native_overlays() const {
         if (!is_gossiperl(spec)) names.insert(spec.name);
     }
     for (const auto& [name, entry] : overlays_) {
-        if (entry.origin == OverlayOrigin::api) names.insert(name);
+        if (entry.origin == OverlayOrigin::api || entry.layers.stored) names.insert(name);
     }
+    // It is joined only after the others have started, which must not make one of them the first.
+    if (const auto invitation = parse_invitation(config_.join_token.value_or("")))
+        names.insert(invitation->overlay);
     return names;
 }
 
@@ -335,17 +337,6 @@ std::vector<FileProblem> Host::service_file_problems() const {
                           std::back_inserter(problems));
     }
     return problems;
-}
-
-std::vector<std::string> Host::shared_service_files(const std::string& overlay) const {
-    std::set<std::string> others = native_overlays();
-    others.erase(overlay);
-    std::vector<std::string> paths;
-    for (const ServiceFile& file : services_used_.files) {
-        const auto has_it = [&](const std::string& other) { return file.is_for(other); };
-        if (file.is_for(overlay) && std::ranges::any_of(others, has_it)) paths.push_back(file.path);
-    }
-    return paths;
 }
 
 bool Host::has_company() const {

@@ -93,8 +93,6 @@ public:
     /// Starts the overlays that are new in the configuration, leaves removed ones and updates
     /// changed ones. Reloads run one after the other.
     void reload(control::Reply<control::ReloadView> reply) override;
-    [[nodiscard]] std::vector<std::string> shared_service_files(
-        const std::string& overlay) const override;
     void metrics(control::Reply<std::string> reply) override;
     void list_overlays(control::Reply<std::vector<control::OverlayView>> reply) override;
     void show_overlay(const std::string& name, Shown reply) override;

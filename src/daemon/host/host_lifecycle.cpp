@@ -492,7 +492,10 @@ void Host::select_services() {
     const std::set<std::string> names = native_overlays();
     if (overlays_.is_stopping() || services_selected_for_ == names) return;
     services_selected_for_ = names;
-    services_used_ = select_service_files(services_read_, names, services_used_.files);
+    DefaultOverlay& usual = launcher_.default_overlay();
+    usual.follow(names);
+    services_used_ =
+        select_service_files(services_read_, names, usual.first().of_files(), services_used_.files);
     for (const auto& [name, entry] : overlays_) launcher_.set_service_files(name);
 }
 

@@ -405,7 +405,6 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     entry.state = OverlayState::running;
     runtime::log::info("overlay", "'{}' is up on {}", name, entry.bound);
     warn_without_operators(entry.spec);
-    default_overlay_.follow();
     entry.obstacle.reset();
     relocate(name);  // The network may have changed while it was opened.
     tell_interest(name);

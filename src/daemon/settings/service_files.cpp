@@ -15,6 +15,7 @@
 
 #include "api/consul/registration.hpp"
 #include "api/json/decode.hpp"
+#include "base/json.hpp"
 #include "base/text.hpp"
 #include "base/text/encoding.hpp"
 #include "control/limits.hpp"
@@ -178,27 +179,26 @@ private:
         std::size_t bytes = 0;
     };
 
-    [[nodiscard]] Outcome<void> room_for(const ServiceFile& file) const {
+    [[nodiscard]] Outcome<void> room_for(const ServiceFile& file) {
         Load fullest;
-        for (const auto& [overlay, load] : loads_) {
-            if (!file.is_for(overlay)) continue;
+        for (const Load* const each : loads_of(file)) {
+            const Load& load = *each;
             fullest = {std::max(fullest.count, load.count), std::max(fullest.bytes, load.bytes)};
         }
-        const bool has_place =
-            fullest.count + everywhere_.count + file.specs.size() <= kServicesMax;
-        const std::size_t bytes = fullest.bytes + everywhere_.bytes + published_bytes(file);
+        const bool has_place = fullest.count + file.specs.size() <= kServicesMax;
+        const std::size_t bytes = fullest.bytes + published_bytes(file);
         if (has_place && bytes <= kServicesBytesMax) return {};
         return refuse_file(
             file.path, "",
             has_place ? fmt::format("with it, the services of this host have more than {} bytes",
                                     kServicesBytesMax)
                       : fmt::format("other files define {} services already, and {} is the most",
-                                    fullest.count + everywhere_.count, kServicesMax),
+                                    fullest.count, kServicesMax),
             has_place ? "remove files that are no longer needed, or shorten tags and metadata"
                       : "remove files that are no longer needed");
     }
     std::set<Load*> loads_of(const ServiceFile& file) {
-        if (file.overlays.empty()) return {&everywhere_};
+        if (file.overlays.empty()) return {&waiting_};
         std::set<Load*> loads;
         for (const std::string& overlay : file.overlays) loads.insert(&loads_[overlay]);
         return loads;
@@ -219,11 +219,19 @@ private:
 
     std::map<std::string, ServiceFile> files_;
     std::map<std::string, std::string> paths_by_id_;
-    Load everywhere_;
+    Load waiting_;                       ///< Of the files that have no overlay yet.
     std::map<std::string, Load> loads_;  ///< Of the files that name this overlay.
 };
 
 Outcome<void> check_overlays(const ServiceFile& file, const std::set<std::string>& overlays) {
+    if (file.overlays.empty() && !overlays.empty()) {
+        return refuse_file(file.path, "overlays",
+                           "is missing, and this daemon cannot know which overlay is meant",
+                           fmt::format("write {} at the top of the file, with one or more of: {}",
+                                       has_ending(file.path, ".json") ? R"("overlays": ["NAME"])"
+                                                                      : R"(overlays = ["NAME"])",
+                                       fmt::join(overlays, ", ")));
+    }
     for (const std::string& name : file.overlays) {
         if (overlays.contains(name)) continue;
         const std::string known = overlays.empty()
@@ -297,16 +305,35 @@ std::optional<std::ptrdiff_t> line_of_json_error(std::string_view text) {
     return std::ranges::count(text.substr(0, taken), '\n') + 1;
 }
 
+/// The overlays of a file that has this key, which goes, because Consul's format lacks it.
+Outcome<std::vector<std::string>> take_overlays(json::object& root, std::string_view path) {
+    const json::array* const list = root.at("overlays").if_array();
+    if (list == nullptr || !std::ranges::all_of(*list, &json::value::is_string)) {
+        return refuse_file(path, "overlays", "is not a list of names",
+                           R"(write "overlays": ["prod"])");
+    }
+    std::vector<std::string> overlays;
+    for (const json::value& name : *list) overlays.emplace_back(name.get_string());
+    root.erase("overlays");
+    return overlays;
+}
+
 Outcome<ServiceFile> parse_consul_file(std::string_view text, std::string_view path) {
     text = without_byte_order_mark(text);
     if (const auto line = line_of_json_error(text))
         return refuse_file(
             path, fmt::format("line {}", *line), "is not valid JSON",
             "look for a missing or extra comma, quote or bracket; JSON has no comments");
-    auto specs = api::consul::read_definitions(text);
+    ServiceFile file{std::string(path), {}, {}};
+    std::string definitions(text);
+    if (json::value root = json_or_null(text);
+        root.is_object() && root.get_object().contains("overlays")) {
+        file.overlays = GV_TRY(take_overlays(root.get_object(), path));
+        definitions = json::serialize(root);
+    }
+    auto specs = api::consul::read_definitions(definitions);
     if (!specs)
         return refuse_file(path, specs.error().field, specs.error().message, specs.error().cure);
-    ServiceFile file{std::string(path), {}, {}};
     for (const control::ServiceSpec& given : *specs) {
         auto spec = control::completed(given);
         if (!spec) {
@@ -335,7 +362,7 @@ FileProblem unread_file(const std::string& path) {
 }  // namespace
 
 bool ServiceFile::is_for(const std::string& overlay) const {
-    return overlays.empty() || std::ranges::count(overlays, overlay) > 0;
+    return std::ranges::count(overlays, overlay) > 0;
 }
 
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path) {
@@ -385,12 +412,17 @@ ServiceFiles read_service_files(const std::string& folder) {
 }
 
 ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::string>& overlays,
+                                  const std::optional<std::string>& first,
                                   const std::vector<ServiceFile>& previous) {
+    std::vector<ServiceFile> files = read.files;
+    for (ServiceFile& file : files) {
+        if (file.overlays.empty() && first && overlays.contains(*first)) file.overlays = {*first};
+    }
     std::map<std::string, Refusal> problems;
     for (const FileProblem& problem : read.problems) problems[problem.path] = problem.why;
     FittingFiles fitting = still_there(read, previous);
     std::vector<const ServiceFile*> waiting;
-    for (const ServiceFile& file : read.files) {
+    for (const ServiceFile& file : files) {
         const auto known = check_overlays(file, overlays);
         if (!known) problems[file.path] = known.error();
         if (known || !fitting.by_path().contains(file.path)) waiting.push_back(&file);
@@ -405,7 +437,7 @@ ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::
     for (const auto& [path, file] : fitting.by_path()) selected.files.push_back(file);
     for (auto& [path, why] : problems) {
         const auto used = fitting.by_path().find(path);
-        if (used != fitting.by_path().end() && std::ranges::count(read.files, used->second) == 0)
+        if (used != fitting.by_path().end() && std::ranges::count(files, used->second) == 0)
             why.message += " (its previous definition stays)";
         selected.problems.push_back({path, std::move(why)});
     }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,7 +15,7 @@ namespace grapevine::daemon {
 /// What a file of the host defines.
 struct ServiceFile {
     std::string path;
-    std::vector<std::string> overlays;        ///< Empty: all that this daemon has.
+    std::vector<std::string> overlays;        ///< Empty: none is named, or selected.
     std::vector<control::ServiceSpec> specs;  ///< Complete. Only a file of Consul has several.
     friend bool operator==(const ServiceFile&, const ServiceFile&) = default;
 
@@ -30,19 +31,23 @@ struct ServiceFiles {
 
 /// Reads all files of `folder` that end in .toml or .json, each by itself; a folder that does not
 /// exist has none. A file in TOML defines one service, with the keys of the API and `overlays`. One
-/// in JSON has Consul's definitions. Scripts are refused in files that others can change.
+/// in JSON has Consul's definitions, and `overlays` too. Scripts are refused in files that others
+/// can change.
 ServiceFiles read_service_files(const std::string& folder);
 
 /// The same for the text of one file; `path` says by its ending which kind it is.
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path);
 
-/// The definitions that a daemon with these `overlays` uses, of those that were `read`.
+/// The definitions that a daemon with these `overlays` uses, of those that were `read`. A file
+/// that names no overlay gets `first`. If the daemon has overlays, but not that one, the file has a
+/// problem like one that names an unknown overlay.
 ///
 /// A file that could not be read, takes the id of another, exceeds the limits of all services, or
 /// names an unknown overlay has a problem, and keeps the definition that it has in `previous`. Of
 /// two files that conflict, the one in `previous` stays. Without a previous definition, a file with
 /// an unknown overlay is used for its other overlays.
 ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::string>& overlays,
+                                  const std::optional<std::string>& first,
                                   const std::vector<ServiceFile>& previous);
 
 }  // namespace grapevine::daemon

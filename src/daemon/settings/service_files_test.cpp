@@ -18,6 +18,8 @@ struct ServiceFolder : ::testing::Test {
     runtime::TemporaryDirectory folder = runtime::TemporaryDirectory::make("gv-services-").value();
     std::vector<Refusal> refusals;
     std::vector<ServiceFile> used;
+    std::set<std::string> overlays{"prod", "test"};
+    std::optional<std::string> first = "prod";
 
     std::string write(const std::string& name, const std::string& text) {
         const std::string path = (folder.path() / name).string();
@@ -32,7 +34,7 @@ struct ServiceFolder : ::testing::Test {
     }
     std::vector<ServiceFile> reload() {
         const ServiceFiles selected =
-            select_service_files(read_service_files(folder.path()), {"prod", "test"}, used);
+            select_service_files(read_service_files(folder.path()), overlays, first, used);
         refusals = refusals_of(selected.problems);
         return used = selected.files;
     }
@@ -47,6 +49,40 @@ TEST_F(ServiceFolder, define_services_with_the_keys_of_the_api) {
     EXPECT_EQ(files.front().overlays, std::vector<std::string>{"prod"});
     EXPECT_EQ(files.front().specs.at(0).id, "web");
     EXPECT_EQ(files.front().specs.at(0).checks.front().target, "/health");
+}
+
+TEST_F(ServiceFolder, a_file_without_overlays_is_for_the_first_one_only) {
+    write("a.json", R"({"service": {"name": "a"}})");
+    write("b.toml", "name = 'b'");
+    ASSERT_EQ(read().size(), 2U);
+    for (const ServiceFile& file : used) EXPECT_EQ(file.overlays, std::vector<std::string>{"prod"});
+    EXPECT_TRUE(refusals.empty());
+}
+
+TEST_F(ServiceFolder, a_file_without_overlays_is_left_out_if_the_first_is_unknown_or_gone) {
+    write("a.json", R"({"service": {"name": "a"}})");
+    write("b.toml", "name = 'b'");
+    for (const auto& each : {std::optional<std::string>(), std::optional<std::string>("gone")}) {
+        first = each;
+        for (const ServiceFile& file : read())
+            EXPECT_FALSE(file.is_for("prod") || file.is_for("test"));
+        ASSERT_EQ(refusals.size(), 2U);
+        EXPECT_TRUE(refusals[0].cure.contains(R"("overlays": ["NAME"])"));
+        EXPECT_TRUE(refusals[1].cure.contains(R"(overlays = ["NAME"])"));
+        EXPECT_TRUE(refusals[1].cure.ends_with("prod, test"));
+    }
+    overlays.clear();
+    read();
+    EXPECT_TRUE(refusals.empty()) << "it waits for the first overlay";
+}
+
+TEST_F(ServiceFolder, a_file_of_consul_can_name_its_overlays) {
+    write("a.json", R"({"overlays": ["test"], "service": {"name": "a", "port": 1}})");
+    write("b.json", R"({"overlays": ["test"], "Name": "b"})");
+    write("c.json", R"({"overlays": "test", "Name": "c"})");
+    ASSERT_EQ(read().size(), 2U);
+    for (const ServiceFile& file : used) EXPECT_EQ(file.overlays, std::vector<std::string>{"test"});
+    EXPECT_TRUE(refusals.at(0).message.ends_with("c.json: overlays: is not a list of names"));
 }
 
 TEST_F(ServiceFolder, are_read_as_editors_save_them) {
