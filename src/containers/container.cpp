@@ -162,7 +162,9 @@ Container read_container(const boost::json::value& inspected) {
     for (const boost::json::value& each : items_at(config, "Env")) {
         const std::string_view line = each.is_string() ? std::string_view(each.get_string()) : "";
         const std::size_t sign = line.find('=');
-        if (line.starts_with("SERVICE_") && sign != std::string_view::npos)
+        const bool is_read =
+            line.starts_with("SERVICE_") || line.substr(0, sign) == kOverlayVariable;
+        if (is_read && sign != std::string_view::npos)
             read.variables[std::string(line.substr(0, sign))] = line.substr(sign + 1);
     }
     read_network(read, inspected);

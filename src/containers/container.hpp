@@ -16,6 +16,8 @@ namespace grapevine::containers {
 using TextMap = std::map<std::string, std::string>;
 inline constexpr std::size_t kShortIdBytes = 12;  ///< As `docker ps` shows it.
 
+inline constexpr const char* kOverlayVariable = "GRAPEVINE_OVERLAY";
+
 inline constexpr int kSigint = 2;
 inline constexpr int kSigkill = 9;
 inline constexpr int kSigterm = 15;
@@ -67,7 +69,7 @@ struct Container {
     bool is_out_of_memory = false;
     bool removes_itself = false;  ///< `--rm`.
     TextMap labels{};
-    TextMap variables{};  ///< Only those that begin with SERVICE_.
+    TextMap variables{};  ///< Only those that begin with SERVICE_, and `kOverlayVariable`.
     Network network = Network::own;
     std::string network_owner{};  ///< The id or name of the container whose network it shares.
     bool publishes = false;       ///< It has published ports of its own while it runs.

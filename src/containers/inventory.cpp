@@ -154,7 +154,7 @@ void Inventory::inspected(Instant now, const std::string& id,
 }
 
 void Inventory::identify(Entry& entry, const Container& container) {
-    const auto specs = instances_of(resolved(container), engine_);
+    const auto specs = instances_of(resolved(container), engine_, overlay_);
     if (!specs && specs.error().code == Refusal::Code::not_found) return;
     entry.name = container.name;
     if (specs) {
@@ -251,6 +251,11 @@ void Inventory::update(Instant now, const std::string& id, Container container) 
     }
 }
 
+void Inventory::set_overlay(Instant now, const std::string& overlay) {
+    if (std::exchange(overlay_, overlay) == overlay) return;
+    for (const auto& [id, entry] : entries_) derive_instances(now, id);
+}
+
 void Inventory::derive_instances(Instant now, const std::string& id) {
     Entry& entry = entries_.at(id);
     const Container& container = entry.container;
@@ -258,7 +263,7 @@ void Inventory::derive_instances(Instant now, const std::string& id) {
         entry.has_instances() || (entry.instances && !container.network_owner.empty());
     entry.instances = std::vector<control::ServiceSpec>();
     if (container.state != State::ended && container.state != State::stopping)
-        entry.instances = instances_of(resolved(container), engine_);
+        entry.instances = instances_of(resolved(container), engine_, overlay_);
     if (!entry.instances && may_be_brief) entry.quiet_until = now + kPatience;
     has_changed_ = true;
     const std::string run = entry.has_instances() ? container.run : "";

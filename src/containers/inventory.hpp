@@ -80,6 +80,8 @@ public:
 
     Inventory(std::string engine, Duration linger) : engine_(std::move(engine)), linger_(linger) {}
 
+    /// The overlay in which the instances are listed, as soon as it is known.
+    void set_overlay(Instant now, const std::string& overlay);
     void set_kind(EngineKind kind) { kind_ = kind; }
     [[nodiscard]] EngineKind kind() const { return kind_; }
     /// The engine dates containers and events by the clock of the host.
@@ -158,6 +160,7 @@ private:
     void note_problem(Instant now, Refusal why);
 
     std::string engine_;
+    std::string overlay_;
     Duration linger_;
     std::map<std::string, Entry> entries_;
     std::vector<RemovedCrash> removed_crashes_;  ///< The last of each service, the oldest first.

@@ -18,10 +18,11 @@ using control::ServiceSpec;
 
 constexpr std::string_view kOwnPrefix = "grapevine.";
 constexpr std::string_view kRegistratorPrefix = "SERVICE_";
+constexpr const char* kOverlayLabel = "grapevine.overlay";
 constexpr std::string_view kMetaPrefix = "meta.";
-constexpr std::array<std::string_view, 11> kOwnKeys = {
+constexpr std::array<std::string_view, 12> kOwnKeys = {
     "name",  "port",    "tags",   "check",  "check.interval", "check.timeout",
-    "needs", "network", "weight", "ignore", "meta.KEY"};
+    "needs", "network", "weight", "ignore", "overlay",        "meta.KEY"};
 
 struct Setting {
     std::string label;  ///< As it was written.
@@ -137,9 +138,12 @@ Outcome<std::vector<Choice>> own_choices(const Container& container) {
             return bad_label(setting, "there is no such label", nearest_cure(key, kOwnKeys));
         if (key == "ignore" && value != "true" && value != "false")
             return bad_label(setting, "it is neither true nor false", "write true or false");
+        if (key == "overlay" && value.empty())
+            return bad_label(setting, "it is empty", "write the name of an overlay");
     }
     if (is_ignored(settings)) return std::vector<Choice>{{Port(), settings}};
     settings.erase("ignore");
+    settings.erase("overlay");
     if (settings.empty()) return std::vector<Choice>();
     if (!settings.contains("name"))
         return bad_label(settings.begin()->second, "it has no service", "add grapevine.name");
@@ -363,10 +367,29 @@ Outcome<void> add_traefik_tags(ServiceSpec& spec, const Container& container,
     return {};
 }
 
+/// A server of staging must not get production's requests because they share an engine.
+Outcome<void> check_variable(const Container& container, const std::string& overlay) {
+    const auto named = container.variables.find(kOverlayVariable);
+    if (overlay.empty() || named == container.variables.end() || named->second.empty() ||
+        named->second == overlay || container.labels.contains(kOverlayLabel))
+        return {};
+    return bad_label(
+        {kOverlayLabel},
+        fmt::format("it is missing, and the container has {}={}, but would be listed in '{}'",
+                    kOverlayVariable, named->second, overlay),
+        "add that label, with the overlay in which it is to be listed");
+}
+
 }  // namespace
 
 Outcome<std::vector<ServiceSpec>> instances_of(const Container& container,
-                                               const std::string& engine) {
+                                               const std::string& engine,
+                                               const std::string& overlay) {
+    const auto meant = container.labels.find(kOverlayLabel);
+    if (!overlay.empty() && meant != container.labels.end() && !meant->second.empty() &&
+        meant->second != overlay)
+        return refuse(Refusal::Code::not_found,
+                      fmt::format("it is for the overlay '{}'", meant->second));
     // It has the labels of its service, but runs another command.
     const auto one_off = container.labels.find("com.docker.compose.oneoff");
     if (one_off != container.labels.end() && one_off->second == "True" && !container.publishes)
@@ -378,6 +401,7 @@ Outcome<std::vector<ServiceSpec>> instances_of(const Container& container,
                         : "it asks to be ignored";
     std::erase_if(choices, [](const Choice& choice) { return is_ignored(choice.settings); });
     if (choices.empty()) return refuse(Refusal::Code::not_found, reason);
+    GV_TRY_VOID(check_variable(container, overlay));
     if (choices.size() > kContainerInstancesMax) {
         return bad_label(choices.back().settings.at("name"),
                          fmt::format("the container has {} ports to list", choices.size()),

@@ -30,7 +30,7 @@ Container web(TextMap labels, std::vector<Port> ports = {kHttp}) {
 
 /// "NAME ID ADDRESS:PORT" of each instance, or the label that is refused.
 std::string outline(const Container& container) {
-    const auto specs = instances_of(container, "/engine");
+    const auto specs = instances_of(container, "/engine", "prod");
     if (!specs && specs.error().code == Refusal::Code::not_found) return "not listed";
     if (!specs) return specs.error().cure.empty() ? "no cure" : "bad " + specs.error().field;
     std::string text;
@@ -42,7 +42,7 @@ std::string outline(const Container& container) {
 }
 
 ServiceSpec first(const Container& container) {
-    const auto specs = instances_of(container, "/engine");
+    const auto specs = instances_of(container, "/engine", "prod");
     EXPECT_TRUE(specs) << describe(specs.error());
     return specs ? specs->front() : ServiceSpec();
 }
@@ -51,6 +51,22 @@ TEST(Labels, a_container_is_listed_only_if_it_asks) {
     EXPECT_EQ(outline(shop({{"traefik.enable", "true"}})), "not listed");
     EXPECT_EQ(outline(web({{"grapevine.ignore", "true"}})), "not listed");
     EXPECT_EQ(outline(web({})), "web shop-1:80 :32768");
+}
+
+TEST(Labels, a_container_of_another_overlay_is_not_listed) {
+    const auto with_variable = [](const char* overlay, TextMap labels) {
+        Container container = web(std::move(labels));
+        container.variables["GRAPEVINE_OVERLAY"] = overlay;
+        return outline(container);
+    };
+    const std::string listed = outline(web({}));
+    EXPECT_EQ(outline(web({{"grapevine.overlay", "staging"}})), "not listed");
+    EXPECT_EQ(outline(web({{"grapevine.overlay", ""}})), "bad grapevine.overlay");
+    EXPECT_EQ(with_variable("staging", {}), "bad grapevine.overlay");
+    EXPECT_EQ(with_variable("staging", {{"grapevine.ignore", "true"}}), "not listed");
+    EXPECT_EQ(with_variable("staging", {{"grapevine.overlay", "prod"}}), listed);
+    EXPECT_EQ(with_variable("prod", {}), listed);
+    EXPECT_EQ(outline(shop({{"SERVICE_NAME", "web"}, {"grapevine.overlay", "prod"}})), listed);
 }
 
 TEST(Labels, each_label_reaches_its_field) {
@@ -86,7 +102,7 @@ TEST(Labels, a_bad_label_is_named_with_a_cure) {
     for (const auto& [label, value] : bad)
         EXPECT_EQ(outline(web({{label, value}})), "bad " + label) << value;
     EXPECT_EQ(outline(shop({{"grapevine.port", "80"}})), "bad grapevine.port");
-    const auto upper = instances_of(shop({{"Grapevine.Name", "web"}}), "/engine");
+    const auto upper = instances_of(shop({{"Grapevine.Name", "web"}}), "/engine", "prod");
     ASSERT_FALSE(upper);
     EXPECT_EQ(upper.error().cure, "write grapevine.name");
 }
@@ -181,7 +197,7 @@ TEST(Labels, those_of_traefik_become_tags_with_the_published_port) {
     EXPECT_EQ(first(container).tags,
               (Texts{"traefik.http.routers.web.rule=Host(`a`,`b`) || X", port + "=32769"}));
     const Container two = shop({{"SERVICE_NAME", "web"}, {port, "80"}}, {kHttp, kAdmin});
-    EXPECT_EQ(instances_of(two, "").value().back().tags, Texts());
+    EXPECT_EQ(instances_of(two, "", "").value().back().tags, Texts());
     EXPECT_EQ(outline(web({{"grapevine.port", "80"}, {port, "22"}})), "bad " + port);
 }
 
@@ -194,7 +210,7 @@ TEST(Labels, those_of_registrator_work_as_labels_and_variables) {
                            {"SERVICE_CHECK_TIMEOUT", "3s"}, {"SERVICE_PASSWORD", "secret"}};
     EXPECT_EQ(outline(container),
               "web shop-1:80 :32768, shop-9000 shop-1:9000 :32769, shop-53 shop-1:53:udp :5353");
-    const auto specs = instances_of(container, "").value();
+    const auto specs = instances_of(container, "", "").value();
     EXPECT_EQ(specs[0].tags, Texts{"label"});
     EXPECT_EQ(specs[0].metadata.size(), 3U);
     EXPECT_EQ(specs[0].metadata.back().first, "region");
@@ -228,7 +244,7 @@ TEST(Labels, limits_hold_at_one_more) {
     Container many = shop({{"SERVICE_NAME", "web"}}, {});
     for (std::uint16_t port = 1; port <= kContainerInstancesMax; ++port)
         many.ports.push_back({port, false, port});
-    EXPECT_EQ(instances_of(many, "").value().size(), kContainerInstancesMax);
+    EXPECT_EQ(instances_of(many, "", "").value().size(), kContainerInstancesMax);
     many.ports.push_back(kHttp);
     EXPECT_EQ(outline(many), "bad SERVICE_NAME");
 

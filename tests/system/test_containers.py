@@ -178,6 +178,16 @@ class Containers(RenderTest):
             engine.change(container, "exited")
             self.becomes(self.listed, {})
 
+    def test_a_container_of_another_overlay_stays_out_of_the_list(self):
+        self.engine.add("labelled", {**self.labels, "grapevine.overlay": "staging"})
+        unclear = self.engine.add(self.service, self.labels)
+        unclear["Config"]["Env"] = ["GRAPEVINE_OVERLAY=staging"]
+        self.engine.add("ours", self.labels)["Config"]["Env"] = ["GRAPEVINE_OVERLAY=demo"]
+        self.follow()
+        self.becomes(lambda: "label grapevine.overlay" in str(self.problems()), True)
+        self.engine.add("marker", self.labels)
+        self.becomes(self.listed, {"ours": "passing", "marker": "passing"})
+
     def test_a_crash_is_a_problem_until_its_container_is_removed(self):
         self.engine.status_when_gone = 500  # As Podman answers during a removal.
         container = self.engine.add(self.service, self.labels)

@@ -126,8 +126,10 @@ public:
           inventory_(socket, linger.value_or(control::kContainerSilenceMax)),
           registrar_(socket, linger) {}
 
-    /// Until SIGTERM or SIGINT. The instances stay.
-    void run() {
+    /// Until SIGTERM or SIGINT. The instances stay. `overlay` is empty if the daemon has yet to
+    /// say.
+    void run(const std::string& overlay) {
+        inventory_.set_overlay(loop_.now(), overlay);
         runtime::ignore_broken_pipes();
         loop_.on_signal({SIGTERM, SIGINT}, [this](int) { loop_.stop(); });
         runtime::log::info("containers", "following {}", safe_text(socket_));
@@ -247,7 +249,11 @@ private:
 
     void send(Registrar::Request request) {
         const auto answer_with = [this](Outcome<json::value> answer) {
-            loop_.post([this, answer = std::move(answer)] {
+            // An answer means that it is known, so this asks nothing.
+            const std::string overlay = answer ? remote_.overlay().value_or("") : "";
+            loop_.post([this, overlay, answer = std::move(answer)] {
+                if (!overlay.empty()) inventory_.set_overlay(loop_.now(), overlay);
+                if (auto wanted = inventory_.take_wanted()) registrar_.want(*std::move(wanted));
                 registrar_.answered(loop_.now(), answer);
                 step();
             });
@@ -298,10 +304,10 @@ struct ContainersCommand : OverlayCommand {
         if (*is_dry) return show(socket);
         connection.retry_seconds = 0;  // It tries again by itself.
         // A daemon that is away may come; a wrong URL or several overlays stay.
-        if (const auto found = remote.overlay(); !found && found.error().code == ExitCode::usage)
-            return std::unexpected(found.error());
+        const auto found = remote.overlay();
+        if (!found && found.error().code == ExitCode::usage) return std::unexpected(found.error());
         ContainerDriver(remote, socket, linger.is_given() ? std::optional(*linger) : std::nullopt)
-            .run();
+            .run(found.value_or(""));
         runtime::log::flush();
         return {};
     }
@@ -331,6 +337,9 @@ private:
 
     Attempt<void> show(const std::string& socket) const {
         const json::value listed = GV_TRY(attempt(ask_engine(socket, ""), ExitCode::unreachable));
+        const std::string overlay = connection.overlay.empty()
+                                        ? console.variable(containers::kOverlayVariable)
+                                        : connection.overlay;
         std::int64_t bad = 0;
         const containers::Listing listing = containers::read_listing(listed);
         for (const std::string& id : listing.running) {
@@ -344,7 +353,7 @@ private:
                     ask_engine(socket, owner.network_owner).value_or(nullptr));
             if (!container.network_owner.empty())
                 container = containers::in_network_of(owner, std::move(container));
-            const auto specs = inspected ? containers::instances_of(container, socket)
+            const auto specs = inspected ? containers::instances_of(container, socket, overlay)
                                          : std::unexpected(inspected.error());
             std::string text = specs ? "" : "  not listed: " + describe(specs.error()) + "\n";
             if (!specs && specs.error().code != Refusal::Code::not_found) ++bad;
@@ -373,7 +382,7 @@ void add_containers(Commands& commands) {
 
 It runs until SIGTERM. A container is listed if it has the label grapevine.name, or Registrator's
 SERVICE_NAME. Further labels begin with 'grapevine.' too: port, tags, check, check.interval,
-check.timeout, weight, needs, meta.KEY, network, ignore. Labels of Traefik become tags.)");
+check.timeout, weight, needs, meta.KEY, network, overlay, ignore. Labels of Traefik become tags.)");
 }
 
 }  // namespace grapevine::cli
