@@ -20,6 +20,7 @@ import pytest
 from harness.agents import KEY, Agent
 from harness.daemons import BINARY, FAILED, NO_DEATHS, OK, Daemon, run, taken_port
 from harness.waiting import PATIENCE, eventually
+from releases import released_program
 from renderers import QUICK, RenderTest
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
@@ -240,20 +241,115 @@ class ServiceFiles(HostTest):
         self.assertEqual(code, OK, err)
         self.assertIn("bad.toml", out)
 
-    def test_a_second_overlay_names_the_files_that_it_gets_too(self):
-        self.configure("")
-        self.write("all.toml", service("all"))
-        self.write("first.toml", service("first", 'overlays = ["first"]'))
+
+class Overlays(HostTest):
+    STAGING = OVERLAY.replace("demo", "staging")
+    BOTH = {"web": 1, "db": 1}
+
+    def setUp(self):
+        super().setUp()
+        self.write("web.toml", service("web"))
+        self.write("db.json", json.dumps({"service": {"name": "db", "port": 1}}))
+
+    def expect_apart(self, *added):
+        """Now, after a reload, and after a restart."""
+        for step in (lambda: self.reload(OK), self.agent.restart, lambda: None):
+            self.assertEqual(self.ports(), self.BOTH)
+            for overlay in added:
+                self.assertEqual(self.ports(overlay), {})
+            self.assertEqual(self.check()[0], OK)
+            self.assertEqual(self.conditions("service_file_failing"), {})
+            step()
+
+    def expect_refused(self):
+        code, _, checked = self.check()
+        self.assertEqual(code, FAILED, checked)
+        for said in (checked, self.reload(FAILED),
+                     " ".join(self.conditions("service_file_failing").values())):
+            self.assertIn('write overlays = ["NAME"]', said)
+            self.assertIn('write "overlays": ["NAME"]', said)
+
+    def cure(self):
+        self.write("web.toml", service("web", 'overlays = ["demo", "staging"]'))
+        self.write("db.json", json.dumps({"overlays": ["demo"],
+                                          "service": {"name": "db", "port": 1}}))
+        self.assertEqual(self.check()[0], OK)
+        self.reload(OK)
+        self.assertEqual((self.ports(), self.ports("staging")), (self.BOTH, {"web": 1}))
+
+    def test_a_created_or_joined_overlay_gets_no_file_that_does_not_name_it(self):
         self.start_in_own_network()  # Joining takes the default port.
-        self.assertEqual(self.create("first")[1], "")
-        out, err = self.create("second", "--json")
-        self.assertEqual(json.loads(out)["shared_service_files"], [str(self.files / "all.toml")])
-        self.assertIn(f"published in second too:\n  {self.files}/all.toml\nto keep", err)
-        with Daemon("--overlay", "third", "--bind", "127.0.0.1:0", "--name", "other",
+        self.create("another")
+        with Daemon("--overlay", "joined", "--bind", "127.0.0.1:0", "--name", "other",
                     prefix=self.agent.prefix) as other:
             code, _, err = self.agent.run("join", other.run("invite")[1], "--timeout", PATIENCE)
         self.assertEqual(code, OK, err)
-        self.assertIn(f"published in third too:\n  {self.files}/all.toml\nto keep", err)
+        self.assertEqual([self.ports(name) for name in ("demo", "another", "joined")],
+                         [self.BOTH, {}, {}])
+
+    def test_added_overlays_get_none_through_reloads_and_restarts(self):
+        self.start()
+        self.create("another")
+        self.configure(OVERLAY + self.STAGING)
+        self.assertEqual(self.check()[0], OK)
+        self.reload(OK)
+        self.expect_apart("another", "staging")
+
+    def test_a_table_that_is_added_while_the_daemon_is_stopped_gets_none(self):
+        self.start()
+        self.configure(OVERLAY + self.STAGING)
+        self.agent.restart()
+        self.expect_apart("staging")
+
+    def test_a_daemon_that_begins_with_two_overlays_leaves_the_files_out_loudly(self):
+        self.configure(OVERLAY + self.STAGING)
+        self.start()
+        self.assertEqual((self.ports(), self.ports("staging")), ({}, {}))
+        self.expect_refused()
+        self.cure()
+
+    def test_an_added_overlay_gets_none_while_the_first_is_removed_and_made_again(self):
+        self.configure("")
+        self.start()
+        self.create("demo")
+        self.create("staging")
+        self.assertEqual(self.agent.ask_overlay("DELETE").status, 204)
+        self.agent.restart()
+        self.assertEqual(self.ports("staging"), {})
+        self.expect_refused()
+        self.create("demo")
+        self.expect_apart("staging")
+
+    def start_release(self):
+        self.agent.program = released_program()
+        self.start()
+        self.agent.program = BINARY
+
+    @pytest.mark.upgrades
+    @pytest.mark.timeout(1800)  # It may be the test that builds the release.
+    def test_an_upgrade_with_one_overlay_needs_no_change(self):
+        self.start_release()
+        self.assertEqual(self.check()[0], OK)
+        self.agent.restart()
+        self.create("staging")
+        self.expect_apart("staging")
+
+    @pytest.mark.upgrades
+    @pytest.mark.timeout(1800)
+    def test_an_upgrade_with_two_overlays_fails_the_check_and_loses_no_service(self):
+        self.start_release()
+        self.create("staging")
+        self.assertEqual(self.check()[0], FAILED)
+        self.agent.restart()
+        self.expect_refused()
+        self.assertEqual((self.ports(), self.ports("staging")), (self.BOTH, self.BOTH))
+        self.cure()
+
+    def test_the_files_follow_the_only_overlay_when_it_is_replaced(self):
+        self.start()
+        self.configure(self.STAGING)
+        self.reload(OK)
+        self.assertEqual(self.ports("staging"), self.BOTH)
 
 
 class Reloads(HostTest):
