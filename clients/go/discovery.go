@@ -24,7 +24,7 @@ type Options struct {
 	URL       string // http://, https:// or unix:PATH
 	Token     string
 	TokenFile string
-	State     string // The daemon's state folder. With it, the environment is not read.
+	State     string // The daemon's state folder. With it, only GRAPEVINE_OVERLAY is read.
 	CA        string // A PEM file with the certificate authorities to trust.
 	// How long a request waits for a daemon that is away or busy. Default: 30 seconds.
 	Timeout time.Duration
@@ -33,10 +33,15 @@ type Options struct {
 }
 
 func (o *Options) complete() error {
+	if os.Getenv("GRAPEVINE_NAMESPACE") != "" {
+		return fmt.Errorf("GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; "+
+			"replace it with GRAPEVINE_OVERLAY, as the changelog's upgrade step %q says", "Environments")
+	}
+	if o.Overlay == "" {
+		o.Overlay = os.Getenv("GRAPEVINE_OVERLAY")
+	}
 	if o.State == "" {
-		variables := map[string]*string{
-			"OVERLAY": &o.Overlay, "URL": &o.URL, "STATE": &o.State, "CA": &o.CA,
-		}
+		variables := map[string]*string{"URL": &o.URL, "STATE": &o.State, "CA": &o.CA}
 		if o.TokenFile == "" {
 			variables["TOKEN"], variables["TOKEN_FILE"] = &o.Token, &o.TokenFile
 		}

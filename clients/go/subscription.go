@@ -2,11 +2,13 @@ package grapevine
 
 import (
 	"context"
+	"errors"
 	"sort"
 	"strings"
 )
 
-// Filter says what to follow. If it names nothing: all events.
+// Filter says what to follow. If it names nothing: all events. One that has only empty lists is
+// refused, but a nil slice counts as no list.
 type Filter struct {
 	Topics     []string // Patterns, such as "orders.*" or "orders.>".
 	Members    bool
@@ -15,6 +17,10 @@ type Filter struct {
 	Services   []string
 	Cursor     string // Of an earlier subscription.
 	FromOldest bool
+}
+
+func (f Filter) hasOthers() bool {
+	return f.Members || f.Records || len(f.Keys) > 0 || len(f.Services) > 0
 }
 
 // Subscription delivers items in order.
@@ -39,6 +45,11 @@ type unreadItem struct {
 
 // Subscribe follows what the filter names, until ctx ends.
 func (c *Client) Subscribe(ctx context.Context, filter Filter) (*Subscription, error) {
+	hasList := filter.Topics != nil || filter.Keys != nil || filter.Services != nil
+	if hasList && len(filter.Topics) == 0 && !filter.hasOthers() {
+		return nil, errors.New(
+			"the lists of the subscription are empty; name something, or '>' for all topics")
+	}
 	s := &Subscription{
 		filter:   filter,
 		items:    make(chan Item),
@@ -213,9 +224,8 @@ func (s *Subscription) body() any {
 		return nil
 	}
 	f := s.filter
-	hasOthers := f.Members || f.Records || len(f.Keys) > 0 || len(f.Services) > 0
 	body := object{
-		"topics": orEmpty(f.Topics), "events": len(f.Topics) > 0 || !hasOthers,
+		"topics": orEmpty(f.Topics), "events": len(f.Topics) > 0 || !f.hasOthers(),
 		"members": f.Members, "records": f.Records,
 		"state": orEmpty(f.Keys), "services": orEmpty(f.Services),
 	}

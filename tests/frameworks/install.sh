@@ -36,11 +36,6 @@ install_node() {
     npm install --prefer-offline "${packages[@]}" socket.io-client@4.8.4 ws@8
     cp "$HERE"/programs/*.js .
     { guide_block js 1 && cat server_commands.js; } >server.js
-    mkdir other
-    echo '{"name": "other", "type": "module"}' >other/package.json
-    cp commands.js other
-    # The other application has no name, so the adapter guesses one.
-    sed 's/{ name: "shop" }//' server.js >other/server.js
     guide_block js 2 >example.js
     if [[ $AGE == current ]]; then install_previous_node; fi
 }
@@ -54,6 +49,7 @@ install_previous_node() {
     local tools=$CLONE/clients/typescript/node_modules
     "$tools/.bin/tsc" --project "$library" --noCheck --declaration false --typeRoots "$tools/@types"
     cp package.json server.js commands.js previous
+    sed 's/{ name: "shop" }//' server.js >previous/nameless.js
 }
 
 install_python() {
@@ -67,16 +63,13 @@ install_python() {
     fi
     read -ra packages < <(choose \
         'channels==4.3.2 django==5.2.20 daphne==4.2.3 openfeature-sdk==0.11.0
-            channels-redis==4.3.0' \
+            channels-redis==4.3.0 requests httpx' \
         'channels==4.0.0 django==4.2.16 daphne==4.0.0 openfeature-sdk==0.8.0 msgpack==1.0.5')
     "${pip[@]}" install --quiet --no-compile "grapevine-client[channels,openfeature] @ $library" \
         "${packages[@]}"
     cp -r "$HERE"/programs/{*.py,shop} .
     guide_block python 1 >>shop/settings.py
     guide_block python 2 >shop/chat.py
-    cp -r shop other
-    # The other project has no name, so the layer guesses one.
-    sed -i 's/, "CONFIG": {"name": "shop"}//' other/settings.py
     guide_block python 3 | sed "s/_and_wait(/$(choose _and_wait '')(/" >example.py
 }
 

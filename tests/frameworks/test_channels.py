@@ -3,7 +3,6 @@
 import contextlib
 import http.server
 import re
-import shutil
 import subprocess
 import threading
 import urllib.request
@@ -15,7 +14,7 @@ from harness.daemons import CHECKOUT
 from harness.overlays import stopped
 from harness.waiting import PATIENCE, becomes, eventually
 from installed import AGES, PREVIOUS_RELEASE, Program, install
-from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMESPACES
+from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMES
 
 PYTHON = "venv/bin/python"
 MISSED = "grapevine.missed"
@@ -62,8 +61,8 @@ def old_script(script, tmp_path):
         ["git", "archive", f"{PREVIOUS_RELEASE}:clients/python", "grapevine"], cwd=CHECKOUT)
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
 
-    def start_script(host):
-        started = script(host, PYTHONPATH=tmp_path)
+    def start_script(host, project="shop", **variables):
+        started = script(host, project, PYTHONPATH=tmp_path, **variables)
         assert started("sys.modules['grapevine'].__file__").startswith(str(tmp_path))
         return started
     return start_script
@@ -85,7 +84,7 @@ def test_views_tasks_and_jobs_reach_consumers_of_their_application(hosts, serve,
     one, two = serve(hosts[:2])
     for server in (one, two):
         clients(f"connect('websocket', {server.port})")
-    script(hosts[2], "other")("say('another application')")
+    script(hosts[2])("configure(name='other'), say('another application')")
     token = hosts[2].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
                         "--topic", "channels.shop.>").strip()
     task = script(hosts[2], GRAPEVINE_TOKEN=token)
@@ -124,47 +123,62 @@ def test_a_single_channel_gets_its_messages_from_any_host(hosts, script):
     assert one.log() + two.log() == ""
 
 
-@only_current
-def test_a_namespace_hears_only_itself_and_fits_the_token_of_its_name(hosts, script, old_script):
-    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", "channels.shop.>").strip()
-    # "all" is also the last segment of a topic.
-    senders = {namespace: script(hosts[1], GRAPEVINE_NAMESPACE=namespace, GRAPEVINE_TOKEN=token)
-               for namespace in ("", "all", "staging")}
-    receivers = [old_script(hosts[0]), script(hosts[0], GRAPEVINE_NAMESPACE="all"),
-                 script(hosts[0], GRAPEVINE_NAMESPACE="staging")]
-    channels = [each("listen('chat')") for each in receivers]
-    for namespace, sender in senders.items():
-        sender(f"call('group_send', 'chat', {{'type': 'group {namespace}'}})")
-        for channel in channels:
-            sender(f"call('send', '{channel}', {{'type': 'direct {namespace}'}})")
-    for (namespace, sender), receiver, channel in zip(senders.items(), receivers, channels):
-        sender("say('last')")
-        assert receiver(f"read_until('{channel}', 'chat.line')") == [
-            f"group {namespace}", f"direct {namespace}"]
-    assert [each.log() for each in (*senders.values(), *receivers)] == [""] * 6
+def check_exchange(one, two):
+    for sender, receiver in ((one, two), (two, one)):
+        channel = receiver("listen('chat')")
+        sender(f"call('send', '{channel}', {{'type': 'direct'}}), say('last')")
+        assert receiver(f"read_until('{channel}', 'chat.line')") == ["direct"]
+
+
+def write_project(folder, package, **config):
+    layer = {"BACKEND": "grapevine.adapters.channels.ChannelLayer", "CONFIG": config}
+    (folder / package).mkdir()
+    (folder / package / "settings.py").write_text(
+        f"INSTALLED_APPS = ['grapevine']\nCHANNEL_LAYERS = {{'default': {layer}}}")
 
 
 @only_current
 @pytest.mark.parametrize(("name", "namespace", "qualified"), QUALIFIED_NAMES)
-def test_the_topics_have_room_for_any_namespace(hosts, script, name, namespace, qualified):
-    token = hosts[0].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", f"channels.{qualified}.*").strip()
-    one, two = (script(hosts[0], GRAPEVINE_NAMESPACE=namespace, GRAPEVINE_TOKEN=token)
-                for _ in range(2))
-    for each in (one, two):
-        each(f"configure(name='{name}')")
-    channel = one("listen()")
-    two(f"call('send', '{channel}', {{'type': 'direct'}})")
-    assert one(f"call('receive', '{channel}')") == {"type": "direct"}
+def test_the_step_for_a_namespace_splits_no_deploy(hosts, script, old_script, name, namespace,
+                                                   qualified):
+    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
+                        "--topic", f"channels.{name}.>").strip()
+    old = old_script(hosts[0], GRAPEVINE_NAMESPACE=namespace)
+    new = script(hosts[1], GRAPEVINE_OVERLAY="demo", GRAPEVINE_TOKEN=token)
+    old(f"configure(name='{name}')")
+    new(f"configure(name='{qualified}')")
+    check_exchange(old, new)
+    assert old.log() + new.log() == ""
 
 
 @only_current
-def test_a_wrong_namespace_is_refused(hosts, script):
+def test_the_step_for_a_guessed_name_splits_no_deploy(hosts, script, old_script, tmp_path):
+    write_project(tmp_path, "mysite")
+    old, new = old_script(hosts[0], "mysite"), script(hosts[1])
+    new("configure(name='mysite')")
+    check_exchange(old, new)
+
+
+@only_current
+def test_a_wrong_name_and_a_namespace_are_refused(hosts, script):
     one = script(hosts[0])
-    for namespace in WRONG_NAMESPACES:
-        one(f"os.environ.update(GRAPEVINE_NAMESPACE={namespace!r})")
-        assert NAMESPACE_ERROR in one("configure()")["error"]
+    assert "Names of applications" in one("type(layer)()")["error"]
+    for name in WRONG_NAMES:
+        assert "use 1 to 102" in one(f"configure(name={name!r})")["error"]
+    one("os.environ.update(GRAPEVINE_NAMESPACE='staging')")
+    assert NAMESPACE_ERROR in one("configure()")["error"]
+
+
+@pytest.mark.parametrize(("config", "namespace", "error"), [
+    ({"name": "shop"}, "", ""), ({}, "", "needs a name"),
+    ({"name": "shop"}, "staging", NAMESPACE_ERROR)], ids=["right", "nameless", "namespace"])
+def test_the_system_check_finds_a_wrong_layer(folder, tmp_path, config, namespace, error):
+    write_project(tmp_path, "mysite", **config)
+    with Program(folder, PYTHON, "-m", "django", "check", "--settings", "mysite.settings",
+                 PYTHONPATH=tmp_path, GRAPEVINE_NAMESPACE=namespace) as check:
+        assert check.process.wait(PATIENCE) == bool(error), check.log()
+        assert ("grapevine.E001" in check.log()) == bool(error)
+        assert error in check.log()
 
 
 def test_a_layer_without_consumers_says_whether_it_is_connected(hosts, script):
@@ -194,7 +208,7 @@ def test_what_cannot_work_is_refused_and_costs_only_itself(hosts, script):
     assert one("say('x' * 2**20)")["error"].startswith("MessageTooLarge")
     assert one("say(object())")["error"].startswith("TypeError")
     for config, cure in (("hosts=[]", "remove hosts from CONFIG"), ("capacity='9'", "positive")):
-        assert cure in one(f"type(layer)({config})")["error"]
+        assert cure in one(f"configure({config})")["error"]
     hosts[0].publish("channels.shop.all", "no message")
     eventually(lambda: "is no message" in one.log(), one.log)
 
@@ -216,7 +230,7 @@ def test_without_a_daemon_a_job_logs_its_loss_and_a_command_ends(hosts, script):
     command = script(hosts[0])
     command("say_in_a_job('job')")
     assert "they are lost if this process ends" in command.log()
-    command("globals().update(layer=type(layer)(timeout=600))")
+    command("configure(timeout=600)")
     command("run(layer.group_send('chat', {}))")
     command.process.stdin.close()
     assert command.process.wait(PATIENCE) == 0
@@ -318,12 +332,3 @@ def test_a_full_buffer_waits_for_a_daemon_that_holds_a_batch(overlay, hosts, scr
     assert sender("run(send_large(40))") is None
     becomes(lambda: sum(sizes) // 100_000, 40, sender.log)
     assert "buffer is full" not in sender.log()
-
-
-def test_only_a_common_name_that_was_guessed_gets_a_warning(folder, hosts, script, tmp_path):
-    shutil.copytree(folder / "other", tmp_path / "config")
-    common, rare = script(hosts[0], "config", PYTHONPATH=tmp_path), script(hosts[0], "other")
-    eventually(lambda: "guessed the name 'config'" in common.log(), common.log)
-    assert rare("bool(type(layer)(name='config'))") is True
-    rare.process.stdin.close()
-    assert (rare.process.wait(PATIENCE), rare.log()) == (0, "")

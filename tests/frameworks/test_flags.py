@@ -8,7 +8,7 @@ import pytest
 from harness.overlays import Overlay
 from harness.waiting import PATIENCE, becomes, eventually
 from installed import AGES, Program, install
-from namespaces import NAMESPACE_ERROR, WRONG_NAMESPACES
+from namespaces import NAMESPACE_ERROR
 
 JAVA = ("java", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-cp", "jars/*:.")
 # The program of the guide, and that of these tests.
@@ -186,32 +186,33 @@ def test_a_program_starts_without_its_daemon_and_follows_it_later(host, sdk):
     assert second.process.wait(PATIENCE) == 0
 
 
-def test_a_namespace_has_its_own_flags_and_saved_copy(host, sdk):
-    def start_in(namespace):
-        return start(host, sdk, GRAPEVINE_LISTS=saved, GRAPEVINE_NAMESPACE=namespace)
+def test_an_overlay_has_its_own_flags_and_saved_copy(host, sdk):
+    def start_in(overlay):
+        return start(host, sdk, GRAPEVINE_LISTS=saved, GRAPEVINE_OVERLAY=overlay)
 
-    saved, longest = host.folder / "saved", "s" * 63
-    with start_in("") as plain, start_in(longest) as flags:
-        check_state(plain, "PROVIDER_READY", [True, "STATIC", None])
+    saved = host.folder / "saved"
+    host.ok("overlay", "create", "staging", "--bind", "127.0.0.1:0")
+    with start_in("demo") as production, start_in("staging") as flags:
+        check_state(production, "PROVIDER_READY", [True, "STATIC", None])
         check_state(flags, "PROVIDER_READY", [False, "ERROR", "FLAG_NOT_FOUND"])
-        assert f"there is no key 'flags/{longest}/checkout'" in flags("why checkout")
-        put(host, f"{longest}%2Fcheckout", "false")
+        assert "there is no key 'flags/checkout'" in flags("why checkout")
+        host.ok("state", "put", "flags/checkout", "false", "--overlay", "staging")
         eventually(lambda: "PROVIDER_CONFIGURATION_CHANGED checkout" in flags("events"))
         assert flags("boolean checkout") == [False, "STATIC", None]
-        assert plain("boolean checkout") == [True, "STATIC", None]
-        becomes(lambda: [longest in file.read_text() for file in saved.rglob("*.keys")], [True] * 2)
+        assert production("boolean checkout") == [True, "STATIC", None]
+        becomes(lambda: ["checkout" in each.read_text() for each in saved.rglob("*.keys")],
+                [True] * 2)
     host.stop()
-    check_state(start_in(""), "PROVIDER_STALE", [True, "STALE", None])
-    check_state(start_in(longest), "PROVIDER_STALE", [False, "STALE", None])
+    check_state(start_in("demo"), "PROVIDER_STALE", [True, "STALE", None])
+    check_state(start_in("staging"), "PROVIDER_STALE", [False, "STALE", None])
     check_state(start_in("other"), "PROVIDER_ERROR", [False, "ERROR", "PROVIDER_NOT_READY"])
 
 
 @pytest.mark.parametrize("language", COMMANDS)
-def test_a_wrong_namespace_is_refused(host, language):
-    for namespace in WRONG_NAMESPACES:
-        example = start(host, (language, "current"), program=0, GRAPEVINE_NAMESPACE=namespace)
-        assert example.process.wait(PATIENCE) == 1, namespace
-        assert NAMESPACE_ERROR in example.log()
+def test_a_namespace_is_refused(host, language):
+    example = start(host, (language, "current"), program=0, GRAPEVINE_NAMESPACE="staging")
+    assert example.process.wait(PATIENCE) == 1
+    assert NAMESPACE_ERROR in example.log()
 
 
 def test_a_program_with_a_wrong_token_starts_and_recovers(host, sdk):

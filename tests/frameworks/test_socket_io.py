@@ -12,9 +12,9 @@ from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_c
 from harness.daemons import free_port
 from harness.overlays import stopped
 from harness.processes import Processes
-from harness.waiting import PATIENCE, SLOWNESS, becomes, eventually
+from harness.waiting import SLOWNESS, becomes, eventually
 from installed import AGES, Program, install
-from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMESPACES
+from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMES
 
 SOCKETS = "io.fetchSockets().then((all) => all.length)"
 SERVER_COUNT = "io.of('/').adapter.serverCount()"
@@ -125,7 +125,7 @@ def test_applications_do_not_hear_each_other_and_a_token_limits_one(hosts, start
                         "--topic", "socketio.shop.>").strip()
     shops = [start(hosts[0]), start(hosts[1], token=token)]
     wait_for_each_other(shops)
-    other, intruder = start(hosts[0], "other/server.js"), start(hosts[1], token=token, name="other")
+    other, intruder = start(hosts[0], name="other"), start(hosts[1], token=token, name="other")
     for server in (shops[0], other):
         clients(f"connect('socket.io', {server('port')})")
     intruder("void io.emit('chat', 'refused')")
@@ -134,61 +134,50 @@ def test_applications_do_not_hear_each_other_and_a_token_limits_one(hosts, start
     becomes(lambda: clients("others()[0]"), ["for the shop"])
     other("void io.emit('chat', 'for the other')")
     becomes(lambda: clients("others()"), [["for the shop"], ["for the other"]])
-    assert "use 1 to 80" in other("createAdapter({ name: 'a.b' })")["error"]
+    for name in WRONG_NAMES:
+        assert "use 1 to 102" in other(f"createAdapter({json.dumps({'name': name})})")["error"]
     assert "no option 'nmae'" in other("createAdapter({ nmae: 'a' })")["error"]
 
 
 @only_current
-def test_a_namespace_hears_only_itself_and_fits_the_token_of_its_name(overlay, hosts, folder, start,
-                                                                      clients):
-    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", "socketio.shop.>").strip()
-    groups = {  # "all" is also the last segment of a topic.
-        "": [start(hosts[0], "previous/server.js"), start(hosts[1], namespace="")],
-        "all": [start(hosts[0], namespace="all"), start(hosts[1], namespace="all", token=token)],
-        "staging": [start(hosts[0], namespace="staging")]}
-    for servers in groups.values():
-        wait_for_each_other(servers)
-        clients(f"connect('socket.io', {servers[0]('port')})")
-    for namespace, servers in groups.items():
-        job = overlay.enter_context(Program(folder, "node", "--input-type=module", "--eval", f"""
-            import {{ Emitter }} from "grapevine-client/socket.io-emitter";
-            const emitter = new Emitter({{ name: "shop" }});
-            emitter.emit("chat", "job {namespace}");
-            await emitter.close();""", GRAPEVINE_STATE=hosts[1].state,
-            GRAPEVINE_NAMESPACE=namespace))
-        assert job.process.wait(PATIENCE) == 0, job.log()
-        servers[-1](f"void io.emit('chat', 'server {namespace}')")
-    for servers in groups.values():  # The response follows the messages of its host.
-        assert servers[0](SOCKETS) == 1
-        assert servers[0](SERVER_COUNT) == len(servers)
-    becomes(lambda: [sorted(lines) for lines in clients("others()")],
-            [[f"job {namespace}", f"server {namespace}"] for namespace in groups])
-    assert [server.log() for servers in groups.values() for server in servers] == [""] * 5
-
-
-@only_current
 @pytest.mark.parametrize(("name", "namespace", "qualified"), QUALIFIED_NAMES)
-def test_the_topics_have_room_for_any_namespace(hosts, start, name, namespace, qualified):
-    token = hosts[0].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", f"socketio.{qualified}.*").strip()
-    one, two = servers = [start(hosts[0], namespace=namespace, name=name, token=token)
-                          for _ in range(2)]
-    wait_for_each_other(servers)
-    assert one("io.serverSideEmitWithAck('who')") == [two("port")]
-    assert one.log() + two.log() == ""
+def test_the_step_for_a_namespace_splits_no_deploy(hosts, start, name, namespace, qualified):
+    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
+                        "--topic", f"socketio.{name}.>").strip()
+    production = start(hosts[0], name=name)
+    old = start(hosts[0], "previous/server.js", namespace=namespace, name=name)
+    new = start(hosts[1], name=qualified, token=token, overlay="demo")
+    wait_for_each_other([old, new])
+    assert old("io.serverSideEmitWithAck('who')") == [new("port")]
+    assert new("io.serverSideEmitWithAck('who')") == [old("port")]
+    assert production(SERVER_COUNT) == 1
+    assert old.log() + new.log() == ""
 
 
 @only_current
-@pytest.mark.parametrize("namespace", WRONG_NAMESPACES)
-def test_a_wrong_namespace_is_refused(folder, namespace):
+def test_the_step_for_a_guessed_name_splits_no_deploy(hosts, start):
+    # The package is "@example/shop".
+    old, new = start(hosts[0], "previous/nameless.js"), start(hosts[1], name="example-shop")
+    wait_for_each_other([old, new])
+    assert old("io.serverSideEmitWithAck('who')") == [new("port")]
+    assert new("io.serverSideEmitWithAck('who')") == [old("port")]
+
+
+@only_current
+def test_a_missing_name_and_a_namespace_are_refused(folder):
     run_node(folder, "--eval", f"""
         const {{ throws }} = require("node:assert");
         const {{ createAdapter }} = require("grapevine-client/socket.io");
         const {{ Emitter }} = require("grapevine-client/socket.io-emitter");
-        process.env.GRAPEVINE_NAMESPACE = {json.dumps(namespace)};
+        const {{ GrapevineProvider }} = require("grapevine-client/openfeature");
+        for (const options of [undefined, {{}}]) {{
+            throws(() => createAdapter(options), /needs the option name.*Names of applications/);
+            throws(() => new Emitter(options), /needs the option name/);
+        }}
+        process.env.GRAPEVINE_NAMESPACE = "staging";
         throws(() => createAdapter({{ name: "shop" }}), /{NAMESPACE_ERROR}/);
-        throws(() => new Emitter({{ name: "shop" }}), /{NAMESPACE_ERROR}/);""")
+        throws(() => new Emitter({{ name: "shop" }}), /{NAMESPACE_ERROR}/);
+        throws(() => new GrapevineProvider(), /{NAMESPACE_ERROR}/);""")
 
 
 def test_an_adapter_says_whether_it_is_connected(hosts, start):
@@ -428,19 +417,3 @@ def test_a_job_whose_messages_are_lost_fails(folder):
         emitter.emit("chat");
         process.exitCode = 1;
         rejects(emitter.close(), /have not got all messages/).then(() => process.exitCode = 0);""")
-
-
-@only_current
-@pytest.mark.parametrize(("package", "script", "warning"), [
-    ("shop", "main.js", ""),
-    ("server", "main.js", "guessed the name 'server', which other applications"),
-    ("shop", "node_modules/launcher.js", "guessed the name 'shop', from the working folder")])
-def test_a_risky_guess_of_the_name_is_logged(folder, tmp_path_factory, package, script, warning):
-    project = tmp_path_factory.mktemp("project")
-    (project / "node_modules").mkdir()
-    (project / "node_modules/grapevine-client").symlink_to(folder / "node_modules/grapevine-client")
-    (project / "package.json").write_text(json.dumps({"name": package}))
-    (project / script).write_text(
-        'import("grapevine-client/socket.io").then((it) => it.createAdapter());')
-    log = run_node(project, script).stderr
-    assert warning in log if warning else log == ""

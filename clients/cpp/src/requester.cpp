@@ -20,8 +20,8 @@ Options complete(Options o) {
     const auto fill = [](std::string& value, const char* name) {
         if (value.empty()) value = variable(std::string("GRAPEVINE_") + name);
     };
+    fill(o.overlay, "OVERLAY");
     if (o.state.empty()) {
-        fill(o.overlay, "OVERLAY");
         fill(o.url, "URL");
         fill(o.state, "STATE");
         fill(o.ca, "CA");

@@ -252,15 +252,18 @@ internal static class Driver {
     Timeout = Time(given["timeout_ms"]) ?? new ClientOptions().Timeout,
   };
 
-  private static Filter FilterOf(Json given) => new Filter {
-    Topics = Texts(given["topics"]),
-    Keys = Texts(given["keys"]),
-    Services = Texts(given["services"]),
-    Members = given["members"].IsTrue,
-    Records = given["records"].IsTrue,
-    FromOldest = given["from_oldest"].IsTrue,
-    Cursor = given["cursor"].Text,
-  };
+  private static Filter FilterOf(Json given) {
+    var filter = new Filter {
+      Members = given["members"].IsTrue,
+      Records = given["records"].IsTrue,
+      FromOldest = given["from_oldest"].IsTrue,
+      Cursor = given["cursor"].Text,
+    };
+    if (!given["topics"].IsNull) filter.Topics = Texts(given["topics"]);
+    if (!given["keys"].IsNull) filter.Keys = Texts(given["keys"]);
+    if (!given["services"].IsNull) filter.Services = Texts(given["services"]);
+    return filter;
+  }
 
   private static Service ServiceOf(Json given) => new Service {
     Name = given["name"].Text,

@@ -11,7 +11,7 @@ namespace Grapevine {
 
     public Discovery(ClientOptions given) {
       Func<string, string> read = name => given.State == null ? Variable(name) : null;
-      Overlay = given.Overlay ?? read("GRAPEVINE_OVERLAY");
+      Overlay = given.Overlay ?? Variable("GRAPEVINE_OVERLAY");
       url = given.Url ?? read("GRAPEVINE_URL");
       state = given.State ?? read("GRAPEVINE_STATE");
       tokenFile = given.TokenFile ?? read("GRAPEVINE_TOKEN_FILE");

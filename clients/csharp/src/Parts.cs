@@ -66,6 +66,10 @@ namespace Grapevine {
 
     internal Subscription(Filter filter) : base("subscriptions") {
       var others = filter.Members || filter.Records || filter.Keys.Union(filter.Services).Any();
+      if (filter.HasList && filter.Topics.Count == 0 && !others) {
+        throw new ArgumentException(
+          "the lists of the subscription are empty; name something, or '>' for all topics");
+      }
       Wanted = new Dictionary<string, object> {
         { "topics", filter.Topics.ToArray() }, { "members", filter.Members },
         { "events", filter.Topics.Count > 0 || !others }, { "records", filter.Records },

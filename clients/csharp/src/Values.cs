@@ -9,18 +9,23 @@ namespace Grapevine {
     public string Url { get; set; }
     public string Token { get; set; }
     public string TokenFile { get; set; }
-    /// <summary>The daemon's state folder. With it, the environment is not read.</summary>
+    /// <summary>The daemon's state folder. With it, only GRAPEVINE_OVERLAY is read.</summary>
     public string State { get; set; }
     public string CaFile { get; set; }
     /// <summary>How long a request waits for a daemon that is away or busy.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
   }
 
-  /// <summary>What a subscription follows. If it names nothing: all events.</summary>
+  /// <summary>What a subscription follows. If it names nothing: all events. One that was assigned
+  /// only empty lists is refused.</summary>
   public sealed class Filter {
-    public List<string> Topics { get; set; } = new List<string>();
-    public List<string> Keys { get; set; } = new List<string>();
-    public List<string> Services { get; set; } = new List<string>();
+    private List<string> topics = new List<string>(), keys = new List<string>();
+    private List<string> services = new List<string>();
+
+    public List<string> Topics { get => topics; set => (topics, HasList) = (value, true); }
+    public List<string> Keys { get => keys; set => (keys, HasList) = (value, true); }
+    public List<string> Services { get => services; set => (services, HasList) = (value, true); }
+    internal bool HasList { get; private set; }
     public bool Members { get; set; }
     public bool Records { get; set; }
     public bool FromOldest { get; set; }

@@ -52,7 +52,7 @@ func Start(t T, size int) *Group {
 
 // Client returns a new client of one daemon. It is closed at the end of the test.
 func (g *Group) Client(index int) *grapevine.Client {
-	client, err := grapevine.New(grapevine.Options{State: g.States[index]})
+	client, err := grapevine.New(grapevine.Options{State: g.States[index], Overlay: "test"})
 	g.check(err)
 	g.t.Cleanup(client.Close)
 	return client

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -34,8 +33,6 @@ var (
 	errWrongType = errors.New("wrong type")
 	// The log shows only a short word or number, because any other value may be a secret.
 	harmless = regexp.MustCompile(`^([A-Za-z]{0,8}|[0-9.,-]{1,3})$`)
-	// 63 is the limit of a namespace in Kubernetes.
-	validNamespace = regexp.MustCompile(`^[\w-]{1,63}$`)
 )
 
 // Provider reads the flag NAME from a local copy of the key prefix + NAME.
@@ -46,8 +43,6 @@ type Provider struct {
 	keys   atomic.Pointer[grapevine.FollowedKeys]
 	stop   atomic.Pointer[context.CancelFunc]
 	logged *loggedValues
-	// With a wrong GRAPEVINE_NAMESPACE, the provider follows no keys.
-	namespaceErr error
 }
 
 // loggedValues has the hashes of keys with their unreadable values.
@@ -72,16 +67,8 @@ func (l *loggedValues) add(key, text string) bool {
 }
 
 // NewProvider does not wait. The usual prefix is "flags/". The caller closes the client.
-// GRAPEVINE_NAMESPACE and a slash are appended to the prefix, if that variable is set.
 func NewProvider(client *grapevine.Client, prefix string) *Provider {
-	p := &Provider{client: client, prefix: prefix, events: make(chan of.Event), logged: &loggedValues{}}
-	if namespace := os.Getenv("GRAPEVINE_NAMESPACE"); validNamespace.MatchString(namespace) {
-		p.prefix += namespace + "/"
-	} else if namespace != "" {
-		p.namespaceErr = fmt.Errorf("the value '%s' of GRAPEVINE_NAMESPACE is wrong; "+
-			"use 1 to 63 letters, digits, - and _, or unset it", namespace)
-	}
-	return p
+	return &Provider{client: client, prefix: prefix, events: make(chan of.Event), logged: &loggedValues{}}
 }
 
 // Metadata has the name of the provider.
@@ -102,13 +89,8 @@ func (p *Provider) Status() of.State {
 	return state
 }
 
-// Init waits about a second at most. It fails only for a wrong GRAPEVINE_NAMESPACE, because a
-// program must start without its flags.
+// Init waits about a second at most, and never fails: a program must start without its flags.
 func (p *Provider) Init(of.EvaluationContext) error {
-	if p.namespaceErr != nil {
-		log.Print("grapevine: no flags: ", p.namespaceErr) // SetProvider does not return the error.
-		return p.namespaceErr
-	}
 	ctx, stop := context.WithCancel(context.Background())
 	if earlier := p.stop.Swap(&stop); earlier != nil {
 		(*earlier)()

@@ -345,11 +345,14 @@ public final class Driver {
   }
 
   private Filter filter() {
-    var filter = new Filter().topics(texts("topics")).keys(texts("keys"));
+    var filter = new Filter();
+    if (line.get("topics").value() != null) filter.topics(texts("topics"));
+    if (line.get("keys").value() != null) filter.keys(texts("keys"));
+    if (line.get("services").value() != null) filter.services(texts("services"));
     if (line.is("members")) filter.members();
     if (line.is("records")) filter.records();
     if (line.is("from_oldest")) filter.fromOldest();
-    return filter.services(texts("services")).cursor(line.text("cursor"));
+    return filter.cursor(line.text("cursor"));
   }
 
   private Service service() {

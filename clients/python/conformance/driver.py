@@ -156,10 +156,11 @@ class Driver:
                 await done(self.client and self.client.close())
             case "group_start":
                 self.group = grapevine.testing.Group(**given)
+                state = self.group.states[0]
                 self.client = (
-                    Client(state=self.group.states[0]) if IS_ASYNC else self.group.client()
+                    Client(overlay="test", state=state) if IS_ASYNC else self.group.client()
                 )
-                return str(self.group.states[0])
+                return str(state)
             case "group_kill":
                 self.group.kill(**given)
             case "group_close":
@@ -215,7 +216,7 @@ class Driver:
             case "subscribe" | "register" | "lookup" | "serve" | "follow" | "publisher":
                 if do == "serve":
                     given["answer"] = echo_later if IS_ASYNC else echo
-                topics = given.pop("topics", [])
+                topics = [given.pop("topics")] if "topics" in given else []
                 self.parts[name] = await done(getattr(self.client, do)(*topics, **given))
             case "send":
                 await done(part.publish(**given))

@@ -93,20 +93,29 @@ class Client:
         *topics: str | Sequence[str],
         members: bool = False,
         records: bool = False,
-        keys: Sequence[str] = (),
-        services: Sequence[str] = (),
+        keys: Sequence[str] | None = None,
+        services: Sequence[str] | None = None,
         cursor: str | None = None,
         from_oldest: bool = False,
     ) -> Subscription:
-        """Follows patterns of topics, prefixes of keys, and so on. With none: all events."""
+        """Follows patterns of topics, prefixes of keys, and so on. With none: all events.
+
+        Raises ValueError if it is given only empty lists.
+        """
         patterns = [pattern for each in topics for pattern in _texts(each)]
+        prefixes, names = (_texts(() if each is None else each) for each in (keys, services))
+        has_others = members or records or prefixes or names
+        if not (patterns or has_others) and (topics or keys is not None or services is not None):
+            raise ValueError(
+                "the lists of the subscription are empty; name something, or '>' for all topics"
+            )
         wanted: Json = {
             "topics": patterns,
             "members": members,
             "records": records,
-            "state": _texts(keys),
-            "services": _texts(services),
-            "events": bool(patterns) or not (members or records or _texts(keys) or services),
+            "state": prefixes,
+            "services": names,
+            "events": bool(patterns) or not has_others,
             "from": "oldest" if from_oldest else "now",
         }
         if cursor:

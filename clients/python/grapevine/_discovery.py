@@ -20,9 +20,16 @@ class Endpoint:
 
 class Settings:
     def __init__(self, **given: str | os.PathLike[str] | None) -> None:
+        if os.environ.get("GRAPEVINE_NAMESPACE"):
+            raise ValueError(
+                "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; replace it "
+                'with GRAPEVINE_OVERLAY, as the changelog\'s upgrade step "Environments" says'
+            )
+
         def value(name: str) -> str:
-            # Who names a state folder means that daemon, whatever the environment says.
-            inherited = "" if given["state"] else os.environ.get(f"GRAPEVINE_{name.upper()}", "")
+            # Who names a state folder means that daemon, but not just any overlay of it.
+            is_ignored = given["state"] and name != "overlay"
+            inherited = "" if is_ignored else os.environ.get(f"GRAPEVINE_{name.upper()}", "")
             return os.fspath(given[name] or inherited)
 
         self.url, self.state, self.ca = value("url"), value("state"), value("ca")

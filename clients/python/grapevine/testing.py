@@ -25,7 +25,7 @@ class Group:
     """
 
     def __init__(self, size: int = 1) -> None:
-        self.states: list[Path] = []  # The state folders, for `Client(state=...)`.
+        self.states: list[Path] = []  # For `Client(state=..., overlay="test")`.
         self._processes: list[subprocess.Popen[bytes]] = []
         with contextlib.ExitStack() as self._cleanup:
             root = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="gv")))
@@ -38,7 +38,7 @@ class Group:
 
     def client(self, index: int = 0) -> Client:
         """A new client of one daemon. It is closed with the group."""
-        return self._cleanup.enter_context(Client(state=self.states[index]))
+        return self._cleanup.enter_context(Client(state=self.states[index], overlay="test"))
 
     def kill(self, index: int) -> None:
         """Ends one daemon as a crash would."""

@@ -39,7 +39,6 @@ class Driver
   def text(part:, key:) = @parts[part].text(key, 'none')
   def copy(part:) = @parts[part].entries.map { describe(_1) }
   def changes(part:) = @parts[part].changes.map { describe(_1) }
-  def subscribe(part:, topics: [], **given) = @parts[part] = @client.subscribe(*topics, **given)
   def register(part:, name:, **given) = @parts[part] = @client.register(name, **given)
   def lookup(part:, name:, **given) = @parts[part] = @client.lookup(name, **given)
   def next(part:) = describe(@parts[part].first)
@@ -49,6 +48,11 @@ class Driver
   def close(part:) = @parts[part].close
   def drain(part:, wait:) = @parts[part].drain(wait)
   def wait(part:, count:) = @parts[part].wait(count)
+
+  def subscribe(part:, topics: nil, **given)
+    @parts[part] = @client.subscribe(*[topics].compact, **given)
+  end
+
   def instances(part:) = @parts[part].instances.map { describe(_1) }.sort
   def random(part:) = Array.new(500) { describe(@parts[part].random) }.uniq.sort
   def nearest(part:) = Array.new(500) { describe(@parts[part].nearest) }.uniq.sort

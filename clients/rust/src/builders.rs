@@ -21,7 +21,7 @@ pub fn ceil_ms(time: Duration) -> u64 {
     time.saturating_add(Duration::from_nanos(999_999)).as_millis().try_into().unwrap_or(u64::MAX)
 }
 
-/// What to follow. If it names nothing: all events.
+/// What to follow. If it names nothing: all events. One that has only empty lists is refused.
 #[derive(Clone, Debug, Default)]
 pub struct Filter(pub(crate) Value);
 

@@ -13,7 +13,7 @@ pub struct Options {
     pub url: Option<String>,
     pub token: Option<String>,
     pub token_file: Option<PathBuf>,
-    /// The daemon's state folder. With it, the environment is not read.
+    /// The daemon's state folder. With it, only `GRAPEVINE_OVERLAY` is read.
     pub state: Option<PathBuf>,
     /// A PEM file with the only certificate authorities to trust.
     pub ca: Option<PathBuf>,
@@ -55,8 +55,8 @@ fn read_token(path: &Path) -> Result<Token> {
 
 impl Options {
     pub(crate) fn complete(mut self) -> Result<Self> {
+        self.overlay = self.overlay.or_else(|| variable("GRAPEVINE_OVERLAY"));
         if self.state.is_none() {
-            self.overlay = self.overlay.or_else(|| variable("GRAPEVINE_OVERLAY"));
             self.url = self.url.or_else(|| variable("GRAPEVINE_URL"));
             self.state = variable("GRAPEVINE_STATE");
             self.ca = self.ca.or_else(|| variable("GRAPEVINE_CA"));

@@ -1,6 +1,6 @@
 use crate::batch::ReceivedBatch;
 use crate::part::{until_closed, Handle, Kind};
-use crate::{Client, Filter, Item, Result};
+use crate::{Client, Error, Filter, Item, Result};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use std::collections::{BTreeMap, VecDeque};
@@ -99,6 +99,11 @@ impl Client {
     pub fn subscribe(&self, Filter(mut filter): Filter) -> Result<Subscription> {
         let is_named = |key: &str| filter[key] == true || !filter[key][0].is_null();
         let has_others = ["members", "records", "state", "services"].into_iter().any(is_named);
+        let has_list = ["topics", "state", "services"].iter().any(|key| filter[key].is_array());
+        if has_list && !is_named("topics") && !has_others {
+            let why = "the lists of the subscription are empty";
+            return Err(Error::Invalid(format!("{why}; name something, or '>' for all topics")));
+        }
         filter["events"] = json!(is_named("topics") || !has_others);
         let cursor = filter.as_object_mut().and_then(|all| all.remove("cursor"));
         let mut queue = Queue { filter, ..Queue::default() };

@@ -40,7 +40,8 @@ impl Group {
 
     /// A new client of one daemon.
     pub fn client(&self, index: usize) -> Result<Client> {
-        Client::new(Options { state: Some(self.state(index)), ..Options::default() })
+        let overlay = Some("test".into());
+        Client::new(Options { state: Some(self.state(index)), overlay, ..Options::default() })
     }
 
     /// Ends one daemon as a crash would.

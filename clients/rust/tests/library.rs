@@ -35,7 +35,7 @@ fn until(mut is_true: impl FnMut() -> bool) {
 }
 
 fn client_of(url: String, timeout: Duration) -> Options {
-    // With `state`, the environment is not read.
+    // With `state` and `overlay`, the environment is not read.
     let (url, state, timeout) = (Some(url), Some("/nonexistent".into()), Some(timeout));
     Options { url, state, timeout, overlay: Some("test".into()), ..Options::default() }
 }

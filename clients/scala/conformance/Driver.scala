@@ -270,15 +270,19 @@ object Driver {
     line.time("timeout_ms").getOrElse(30.seconds)
   )
 
-  private def filter(line: Json) = Filter(
-    line.texts("topics"),
-    line.is("members"),
-    line.is("records"),
-    line.texts("keys"),
-    line.texts("services"),
-    line.optional("cursor"),
-    line.is("from_oldest")
-  )
+  private def filter(line: Json) = {
+    def list(key: String, default: Seq[String]) =
+      if (line.get(key).value == null) default else line.texts(key)
+    Filter(
+      list("topics", Filter().topics),
+      line.is("members"),
+      line.is("records"),
+      list("keys", Filter().keys),
+      list("services", Filter().services),
+      line.optional("cursor"),
+      line.is("from_oldest")
+    )
+  }
 
   private def service(line: Json) = Service(
     line.text("name"),

@@ -2,6 +2,11 @@
 // content would be lost on its way to the daemon. The daemon itself refuses other wrong values.
 import type { Filter } from "./values.js";
 
+const FILTER_KEYS = ["topics", "members", "records", "keys", "services", "cursor", "fromOldest"];
+// A program's own object may well have these, beside the fields of a filter.
+const SINGULARS = ["topic", "member", "record", "key", "service"];
+const ASK_KEYS = ["where", "timeoutMs", "signal"];
+
 /** Unlike `instanceof`, this also works for values of another realm, such as a test's sandbox. */
 const kindOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1);
 
@@ -39,17 +44,83 @@ export function checkJson<T>(whole: T): T {
   return whole;
 }
 
-/** A program may pass an object of its own, so only the fields of a filter are checked. */
-export function toFilter(what: string | readonly string[] | Filter): Filter {
+export function ignoredCallback(): TypeError {
+  return new TypeError("this call takes no callback; pass none, and await its result");
+}
+
+export function refuseCallbacks(...given: unknown[]): void {
+  if (given.some((each) => typeof each === "function")) throw ignoredCallback();
+}
+
+/** Ignores case, separators and the unit, and then allows one slip of the keyboard. */
+function isNear(given: string, known: string): boolean {
+  const plain = (key: string) => key.replace(/Ms$|_ms$|[_-]/g, "").toLowerCase();
+  const [one, other] = [plain(given), plain(known)];
+  if (one === other) return true;
+  if (other.length < 4) return false;
+  let same = 0;
+  while (one[same] === other[same]) same++;
+  const [left, right] = [one.slice(same), other.slice(same)];
+  if (left.slice(1) === right || left === right.slice(1)) return true;
+  // In a short word, another letter often makes another word, such as "stage" of "state".
+  if (other.length > 5 && left.slice(1) === right.slice(1)) return true;
+  return left === `${right[1]}${right[0]}${right.slice(2)}`;
+}
+
+/** A program may pass an object of its own, so other unknown keys are no error. */
+export function refuseNearMisses(given: object, known: string[], allowed: string[] = []): void {
+  const absent = known.filter((key) => !(key in given));
+  for (const key of Object.keys(given)) {
+    if (known.includes(key) || allowed.includes(key)) continue;
+    const meant = absent.find((each) => isNear(key, each));
+    if (meant) throw new TypeError(`there is no option '${key}'; pass ${meant} instead`);
+  }
+}
+
+/** For an argument that limits a call: one that has no effect would select everything. */
+function requireKnownKey(given: unknown, known: string[], wanted: string): void {
+  const fields = Object(given) as Record<string, unknown>;
+  // An array and a Set have a method `keys`.
+  if (known.some((key) => key in fields && typeof fields[key] !== "function")) return;
+  if (kindOf(given) !== "Object") throw wrongType(given, wanted);
+  const [key] = Object.keys(fields);
+  if (key !== undefined) throw new TypeError(`there is no option '${key}'; pass ${wanted}`);
+}
+
+export function checkAskOptions(options: object): void {
+  refuseCallbacks(options);
+  requireKnownKey(options, ASK_KEYS, 'options such as { where: ["dc=fra"] }');
+  refuseNearMisses(options, ASK_KEYS);
+  // The command and the HTTP API have this word.
+  const other = "where" in options ? undefined : Object.keys(options).find(isFilterWord);
+  if (other) throw new TypeError(`there is no option '${other}'; pass where instead`);
+}
+
+const isFilterWord = (key: string) => isNear(key, "filter");
+
+/** Only the fields of a filter are sent. `options` is the second argument of `subscribe`. */
+export function toFilter(what: string | readonly string[] | Filter, options?: unknown): Filter {
+  refuseCallbacks(what, options);
+  if (options && typeof options === "string")
+    throw wrongType(options, "several topics in one array");
+  const misplaced = Object.keys(options ?? {}).find((key) => FILTER_KEYS.includes(key));
+  if (misplaced && options !== what)
+    throw new TypeError(`the second argument has no option '${misplaced}'; pass it in the filter`);
   if (typeof what === "string") return { topics: [what] };
-  const given = Object(what) as Filter & { topic?: unknown };
-  if (Array.isArray(what) && !given.topics) return { topics: [...(what as string[])] };
+  const isList = Array.isArray(what) && !("topics" in what);
+  const given = (isList ? { topics: [...(what as string[])] } : what) as Filter;
+  requireKnownKey(
+    given,
+    FILTER_KEYS,
+    "a topic, an array of topics, or a filter such as { topics }",
+  );
   const { topics, members, records, keys, services, cursor, fromOldest } = given;
-  const filter = { topics, members, records, keys, services, cursor, fromOldest };
-  // A Set has a method `keys`.
-  const hasField = Object.values(filter).some((each) => each && typeof each !== "function");
-  // With the singular alone, the subscription would get all topics.
-  const isLost = given.topic !== undefined || !(hasField || kindOf(what) === "Object");
-  if ("topics" in given || !isLost) return checkJson(filter);
-  throw wrongType(what, "a topic, an array of topics, or a filter such as { topics }");
+  const filter = checkJson({ topics, members, records, keys, services, cursor, fromOldest });
+  const lists = [topics, keys, services].filter((each) => each && typeof each !== "function");
+  const namesSomething = members || records || lists.some((each) => each?.length);
+  refuseNearMisses(given, FILTER_KEYS, namesSomething ? SINGULARS : []);
+  if (namesSomething || !lists.length) return filter;
+  throw new TypeError(
+    "the lists of the subscription are empty; pass something, or '>' for all topics",
+  );
 }

@@ -1,9 +1,19 @@
-import { checkJson, escape, toFilter, wrongType } from "./arguments.js";
+import {
+  checkAskOptions,
+  checkJson,
+  escape,
+  ignoredCallback,
+  refuseCallbacks,
+  refuseNearMisses,
+  toFilter,
+  wrongType,
+} from "./arguments.js";
 import { Closable, signalOfClose } from "./closable.js";
 import { allowMissingKey } from "./errors.js";
 import { Http } from "./http.js";
 import { FollowedKeys, waitForCopies } from "./keys.js";
 import { Lookup } from "./lookup.js";
+import { refuseNamespace } from "./namespace.js";
 import { PublishCalls } from "./publish_calls.js";
 import { Publisher, type Senders } from "./publisher.js";
 import { Handler } from "./queries.js";
@@ -29,6 +39,8 @@ import { abortable, type Limits } from "./waiting.js";
 import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 
+export const CLIENT_OPTIONS = "overlay url token tokenFile state ca timeoutMs onError".split(" ");
+
 /** One overlay of a daemon, which need not run yet. */
 export class Client extends Closable {
   readonly #http: Http;
@@ -40,6 +52,8 @@ export class Client extends Closable {
 
   constructor(options: Options = {}) {
     super();
+    refuseNamespace();
+    refuseNearMisses(options, CLIENT_OPTIONS);
     const warn = (error: Error) => console.warn(`grapevine: ${error.message}`);
     this.#http = new Http(options);
     this.#session = new Session(this.#http, options.onError ?? warn);
@@ -81,6 +95,7 @@ export class Client extends Closable {
     body?: unknown,
     options?: Abortable,
   ): Promise<T> {
+    refuseCallbacks(body, options);
     return this.#http.request(method, path, checkJson(body), this.#http.limits(options?.signal));
   }
 
@@ -91,6 +106,8 @@ export class Client extends Closable {
     after: string[] = [],
     options?: Abortable,
   ): Promise<string> {
+    if (typeof after === "function" || typeof options === "function")
+      return Promise.reject(ignoredCallback());
     return this.#calls.publish(topic, payload, after, options?.signal);
   }
 
@@ -104,18 +121,20 @@ export class Client extends Closable {
     what: string | readonly string[] | Filter = {},
     options?: AbortableOrIndex,
   ): Promise<Subscription> {
-    if (options && typeof options === "string")
-      throw wrongType(options, "several topics in one array");
-    return this.#session.add(new Subscription(this.#session, toFilter(what)), options?.signal);
+    const filter = toFilter(what, options);
+    return this.#session.add(new Subscription(this.#session, filter), options?.signal);
   }
 
   /** Lists an instance while this process runs. */
   async register(service: Service, options?: AbortableOrIndex): Promise<Registration> {
+    refuseCallbacks(options);
     return this.#session.add(new Registration(this.#session, checkJson(service)), options?.signal);
   }
 
   /** Keeps a copy of the available instances that have all these tags. Equal lookups share it. */
-  async lookup(name: string, tags: string[] = [], { signal }: Abortable = {}): Promise<Lookup> {
+  async lookup(name: string, tags: string[] = [], options: Abortable = {}): Promise<Lookup> {
+    refuseCallbacks(tags, options);
+    const { signal } = options;
     signal?.throwIfAborted();
     if (tags && typeof tags === "string") throw wrongType(tags, "the tags in an array");
     const list = this._lists.acquire(name, tags);
@@ -155,7 +174,9 @@ export class Client extends Closable {
   }
 
   /** Waits for the present keys that begin with `prefix`, and keeps a copy of them current. */
-  follow(prefix: string, options?: FollowOptions): Promise<FollowedKeys> {
+  async follow(prefix: string, options?: FollowOptions): Promise<FollowedKeys> {
+    refuseCallbacks(prefix, options);
+    refuseNearMisses(Object(options) as object, ["saved", "signal"]);
     const report = (error: unknown) => this._lists.reportOnce(error);
     const saved = options?.saved ? new SavedCopy(this.#http, prefix, report) : undefined;
     return new FollowedKeys(this.#session, prefix, saved).open(options);
@@ -163,6 +184,7 @@ export class Client extends Closable {
 
   /** With `ttlMs` the value expires. It waits up to a second until followed keys have it. */
   async put(key: string, value: Data, ttlMs?: number, options?: Abortable): Promise<Entry> {
+    refuseCallbacks(ttlMs);
     const limits = this.#http.limits(options?.signal);
     const body = { value_base64: toBase64(value), ttl_ms: ttlMs };
     const entry = await this.#change(key, body, options);
@@ -190,6 +212,7 @@ export class Client extends Closable {
 
   /** All keys of the shared map that begin with `prefix`, sorted. */
   async entries(prefix = "", options?: AbortableOrIndex): Promise<Entry[]> {
+    refuseCallbacks(prefix, options);
     const limits = this.#http.limits(options?.signal);
     const found: Entry[] = [];
     let page: { entries: WireEntry[]; next: string | null } = { entries: [], next: "" };
@@ -208,8 +231,10 @@ export class Client extends Closable {
   async ask(
     name: string,
     payload: Data = "",
-    { where, timeoutMs = 2000, signal }: { where?: string[]; timeoutMs?: number } & Abortable = {},
+    options: { where?: string[]; timeoutMs?: number } & Abortable = {},
   ): Promise<QueryResult> {
+    checkAskOptions(options);
+    const { where, timeoutMs = 2000, signal } = options;
     const body = { name, payload_base64: toBase64(payload), filter: where, timeout_ms: timeoutMs };
     const { answers, missing } = await this.#http.request<{
       answers: (WirePayload & { member: { name: string } })[];

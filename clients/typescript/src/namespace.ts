@@ -1,10 +1,7 @@
-// GRAPEVINE_NAMESPACE separates copies of one application, such as staging and production, which
-// share their daemons: see docs/guide/frameworks.md. Node only.
-
-/** Empty if the variable is unset or empty. 63 is the limit of a namespace in Kubernetes. */
-export function readNamespace(): string {
-  const namespace = process.env.GRAPEVINE_NAMESPACE ?? "";
-  if (/^[\w-]{0,63}$/.test(namespace)) return namespace;
-  const cure = "use 1 to 63 letters, digits, - and _, or unset it";
-  throw new TypeError(`the value '${namespace}' of GRAPEVINE_NAMESPACE is wrong; ${cure}`);
+/** Who sets the variable means another environment, so ignoring it would join the two. */
+export function refuseNamespace(): void {
+  if (typeof process === "undefined" || !process.env?.GRAPEVINE_NAMESPACE) return;
+  const cause = "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart";
+  const step = `the changelog's upgrade step "Environments"`;
+  throw new TypeError(`${cause}; replace it with GRAPEVINE_OVERLAY, as ${step} says`);
 }

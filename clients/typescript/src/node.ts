@@ -28,7 +28,7 @@ const SYSTEM_SOCKET = "/run/grapevine/api.sock";
 const KEEP = { keepAlive: true, maxFreeSockets: IDLE_CONNECTIONS_MAX, timeout: IDLE_MS_MAX };
 
 export function nodePlatform(options: Options): Platform {
-  // Who names a state folder means that daemon, whatever the environment says.
+  // Who names a state folder means that daemon, but not just any overlay of it.
   const env = options.state ? {} : process.env;
   const ca = options.ca || env.GRAPEVINE_CA;
   const plain = new http.Agent(KEEP);
@@ -45,7 +45,7 @@ export function nodePlatform(options: Options): Platform {
       // A Secret of Kubernetes may end with a line feed.
       if (!options.tokenFile) token ||= env.GRAPEVINE_TOKEN?.trim();
       const access = file && !token ? await readToken(file) : { token };
-      const overlay = options.overlay || env.GRAPEVINE_OVERLAY;
+      const overlay = options.overlay || process.env.GRAPEVINE_OVERLAY;
       const state = options.state || env.GRAPEVINE_STATE;
       const identity = [url, state, overlay, access.token].map((each) => each ?? "");
       if (listFolder) this.listStore = new ListFolder(listFolder, identity);

@@ -11,7 +11,7 @@ import {
 import { Client } from "./client.js";
 import { Refused, toError } from "./errors.js";
 import type { FollowedKeys } from "./keys.js";
-import { readNamespace } from "./namespace.js";
+import { refuseNamespace } from "./namespace.js";
 import type { Entry } from "./values.js";
 
 const CHECK_MS = 500; // Followed keys do not signal that they have become stale.
@@ -24,26 +24,21 @@ const LOGGED_MAX = 10_000;
 type State = ProviderEvents.Ready | ProviderEvents.Stale | ProviderEvents.Error;
 type Resolution<T> = Promise<ResolutionDetails<T>>;
 
-/**
- * Reads the flag NAME from a local copy of the key `prefix` + NAME.
- * GRAPEVINE_NAMESPACE and a slash are appended to the prefix, if that variable is set.
- */
+/** Reads the flag NAME from a local copy of the key `prefix` + NAME. */
 export class GrapevineProvider implements Provider {
   readonly metadata = { name: "Grapevine" };
   readonly runsOn = "server";
   readonly events = new OpenFeatureEventEmitter();
   readonly #logged = new Set<string>(); // The hashes of keys with their unreadable values.
-  private readonly prefix: string;
   #keys?: FollowedKeys;
   #close?: () => Promise<void>;
 
   /** Without `client` it has one of its own, which `OpenFeature.close()` closes. */
   constructor(
     private readonly client?: Client,
-    prefix = "flags/",
+    private readonly prefix = "flags/",
   ) {
-    const namespace = readNamespace();
-    this.prefix = namespace ? `${prefix}${namespace}/` : prefix;
+    refuseNamespace(); // The SDK can swallow an error of `initialize`.
   }
 
   /** Waits about a second at most, and never fails: a program must start without its flags. */

@@ -1,7 +1,5 @@
 // An adapter for Socket.IO: see docs/guide/frameworks.md. Node only.
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { dirname, join } from "node:path";
 import {
   Adapter,
   type BroadcastOptions,
@@ -11,24 +9,22 @@ import {
   type ClusterResponse,
   MessageType,
 } from "socket.io-adapter";
+import { CLIENT_OPTIONS } from "./client.js";
 import { Unavailable } from "./errors.js";
 import { encodeMessage } from "./json_with_bytes.js";
+import { refuseNamespace } from "./namespace.js";
 import { RemoteAcks } from "./socket_io_acks.js";
 import { ClusterLink, type Receiver } from "./socket_io_link.js";
-import { ALL, CLIENT_OPTIONS, Outbox, qualifyName } from "./socket_io_outbox.js";
+import { ALL, checkName, Outbox } from "./socket_io_outbox.js";
 import type { Item, Options } from "./values.js";
 
 const NEVER_MS = 2 ** 31 - 1;
-const COMMON_NAMES = ["default", "server", "app", "config", "api", "backend", "web"];
 const OPTIONS = ["name", "onMissed", ...CLIENT_OPTIONS];
 const DONE = Promise.resolve();
 
 export interface AdapterOptions extends Options {
-  /**
-   * Servers with the same name and the same GRAPEVINE_NAMESPACE hear each other.
-   * Default: the name in your package.json.
-   */
-  name?: string;
+  /** Servers with the same name hear each other, if they use the same overlay. */
+  name: string;
   /** Is called when messages of other servers are lost, or may be. */
   onMissed?: (notice: Extract<Item, { type: "gap" | "missed" }>) => void;
 }
@@ -54,11 +50,12 @@ export interface AdapterFactory {
   readonly connected?: boolean;
 }
 
-/** For `io.adapter(createAdapter())`. `io.close()` closes its connections to the daemon. */
-export function createAdapter(options: AdapterOptions = {}): AdapterFactory {
-  const unknown = Object.keys(options).find((key) => !OPTIONS.includes(key));
+/** For `io.adapter(createAdapter({ name }))`. `io.close()` closes its connections to the daemon. */
+export function createAdapter(options: AdapterOptions): AdapterFactory {
+  refuseNamespace();
+  const unknown = Object.keys(options ?? {}).find((key) => !OPTIONS.includes(key));
   if (unknown) throw new TypeError(`there is no option '${unknown}'; use ${OPTIONS.join(", ")}`);
-  const name = qualifyName(options.name ?? guessName());
+  const name = checkName(options?.name);
   const links = new Map<object, ClusterLink>(); // By server.
   const openLinks = () => {
     for (const [server, link] of links) if (link.isClosed) links.delete(server);
@@ -73,36 +70,6 @@ export function createAdapter(options: AdapterOptions = {}): AdapterFactory {
   };
   const get = () => openLinks().size > 0 && [...links.values()].every((it) => it.isConnected);
   return Object.defineProperty(factory, "connected", { get });
-}
-
-/** All applications of an overlay share its topics, so the default names must differ. */
-function guessName(): string {
-  const script = process.argv[1] && existsSync(process.argv[1]) && realpathSync(process.argv[1]);
-  // A script in node_modules is a launcher.
-  const isOwnScript = script && !script.includes("node_modules");
-  const name = packageName(isOwnScript ? dirname(script) : process.cwd());
-  if (!isOwnScript || COMMON_NAMES.includes(name)) {
-    const risk = isOwnScript
-      ? "which other applications may have too"
-      : "from the working folder, which may differ between servers";
-    const cure = "pass the option name to createAdapter";
-    console.warn(`grapevine: Socket.IO's adapter has guessed the name '${name}', ${risk}; ${cure}`);
-  }
-  return name;
-}
-
-function packageName(start: string): string {
-  for (let folder = start; ; folder = dirname(folder)) {
-    const file = join(folder, "package.json");
-    const text = existsSync(file) ? readFileSync(file, "utf8").trim() : "{}";
-    const { name } = JSON.parse(text) as { name?: string };
-    if (name)
-      return name
-        .replace(/^@/, "")
-        .replace(/[^\w-]/g, "-")
-        .slice(-80);
-    if (folder === dirname(folder)) return "default";
-  }
 }
 
 function encodeOptions({ rooms, except = new Set(), flags = {} }: BroadcastOptions) {

@@ -1,16 +1,10 @@
 // Sends to the clients of Socket.IO servers from a process that is no server, with the methods of
 // @socket.io/redis-emitter. It loads no package of Socket.IO. Node only.
 import type { ClusterMessage, MessageType } from "socket.io-adapter";
+import { CLIENT_OPTIONS } from "./client.js";
 import { Closed } from "./errors.js";
 import { encodeMessage } from "./json_with_bytes.js";
-import {
-  ALL,
-  checkSize,
-  CLIENT_OPTIONS,
-  NO_SERVER,
-  Outbox,
-  qualifyName,
-} from "./socket_io_outbox.js";
+import { ALL, checkName, checkSize, NO_SERVER, Outbox } from "./socket_io_outbox.js";
 import type { Options } from "./values.js";
 
 const BROADCAST: MessageType.BROADCAST = 3;
@@ -132,12 +126,10 @@ export class Emitter<Events extends EventsMap = AnyEvents> extends BroadcastOper
   }
 }
 
-function openOutbox(options?: EmitterOptions): Outbox {
-  if (options?.name === undefined)
-    throw new TypeError("an emitter needs the option name; use the name of the servers' adapter");
+function openOutbox(options: Partial<EmitterOptions> = {}): Outbox {
   const unknown = Object.keys(options).find((key) => !OPTIONS.includes(key));
   if (unknown) throw new TypeError(`there is no option '${unknown}'; use ${OPTIONS.join(", ")}`);
-  return new Outbox(qualifyName(options.name), options);
+  return new Outbox(checkName(options.name), options);
 }
 
 function send(outbox: Outbox, message: ClusterMessage): void {

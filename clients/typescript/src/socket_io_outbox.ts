@@ -1,10 +1,10 @@
 // The sending side of Socket.IO's adapter and emitter. Node only.
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
+import { wrongType } from "./arguments.js";
 import { Client } from "./client.js";
 import { Refused, toError, Unavailable } from "./errors.js";
 import { encodeMessage } from "./json_with_bytes.js";
-import { readNamespace } from "./namespace.js";
 import { PublishError, type PublishFailure } from "./publish_error.js";
 import type { Publisher } from "./publisher.js";
 import type { Options } from "./values.js";
@@ -13,8 +13,7 @@ export const MESSAGE_BYTES_MAX = 1 << 20;
 const WAITING_BYTES_MAX = 32 << 20; // At the limit, messages are dropped.
 const NOTICE_PAUSE_MS = 1000;
 // A topic has 128 bytes, of which "socketio." needs 9, and a dot with a uid 17.
-const QUALIFIED_NAME_MAX = 102;
-export const CLIENT_OPTIONS = "overlay url token tokenFile state ca timeoutMs onError".split(" ");
+const NAME_MAX = 102;
 
 /** The uid of a message that is not from a server. Receivers count any other uid as one. */
 export const NO_SERVER = "";
@@ -24,19 +23,16 @@ export const ALL = "all";
 /** Says that the sender with the uid `droppedBy` has dropped messages. */
 export type LossNotice = { uid: typeof NO_SERVER; droppedBy: string };
 
-/** The part of the topics that names the application: NAME or NAME.NAMESPACE. */
-export function qualifyName(given: unknown): string {
-  const name = checkName(given);
-  const namespace = readNamespace();
-  if (!namespace) return name;
-  const qualified = `${name}.${namespace}`;
-  if (qualified.length <= QUALIFIED_NAME_MAX) return qualified;
-  return `${name}.${createHash("sha256").update(namespace).digest("hex").slice(0, 16)}`;
-}
-
-function checkName(name: unknown): string {
-  if (typeof name === "string" && /^[\w-]{1,80}$/.test(name)) return name;
-  throw new TypeError(`the name '${String(name)}' is wrong; use 1 to 80 letters, digits, - and _`);
+export function checkName(name: unknown): string {
+  if (name === undefined) {
+    const cure = 'pass { name: "YOUR-APPLICATION" } to its adapters and emitters';
+    const step = `For a running one, see the changelog's upgrade step "Names of applications"`;
+    throw new TypeError(`the application needs the option name; ${cure}. ${step}`);
+  }
+  if (typeof name !== "string") throw wrongType(name, "a string as the name");
+  if (/^[\w-]+(\.[\w-]+)?$/.test(name) && name.length <= NAME_MAX) return name;
+  const cure = `use 1 to ${NAME_MAX} letters, digits, - and _, with at most one dot between them`;
+  throw new TypeError(`the name '${name}' is wrong; ${cure}`);
 }
 
 export function checkSize(payload: Uint8Array): Uint8Array {

@@ -15,7 +15,7 @@ const START_MS_MAX = 30_000;
 
 /** Daemons d0, d1, ... on loopback that know each other, in the overlay "test". */
 export class Group extends Closable {
-  /** The state folders, for `new Client({ state })`. */
+  /** The state folders, for `new Client({ state, overlay: "test" })`. */
   readonly states: string[] = [];
   readonly #root = mkdtempSync(`${tmpdir()}/gv`);
   readonly #kills: (() => Promise<unknown>)[] = [];
@@ -41,7 +41,7 @@ export class Group extends Closable {
 
   /** A new client of one daemon. It is closed with the group. */
   client(index = 0): Client {
-    const client = new Client({ state: this.states[index] ?? noDaemon(index) });
+    const client = new Client({ state: this.states[index] ?? noDaemon(index), overlay: "test" });
     this.#clients.push(client);
     return client;
   }

@@ -9,7 +9,7 @@ export interface Options {
   token?: string | (() => string | Promise<string>);
   /** Node only. */
   tokenFile?: string;
-  /** Node only: the daemon's state folder. With it, the environment is not read. */
+  /** Node only: the daemon's state folder. With it, only GRAPEVINE_OVERLAY is read. */
   state?: string;
   /** Node only: a PEM file with the certificate authorities to trust. */
   ca?: string;
@@ -44,7 +44,7 @@ export interface FollowOptions extends Abortable {
   toleratesOversize?: boolean;
 }
 
-/** What to follow. With nothing: all events. */
+/** What to follow. With nothing: all events. One that has only empty lists is refused. */
 export interface Filter {
   topics?: string[];
   members?: boolean;

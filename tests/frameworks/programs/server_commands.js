@@ -40,4 +40,13 @@ async function countAfter(messages) {
   return result;
 }
 
+/** The distinct answers of the service "library". */
+async function callByName(count) {
+  const { Client } = await import("grapevine-client");
+  const { fetchByName } = await import("grapevine-client/fetch");
+  const send = fetchByName(new Client());
+  const calls = Array.from({ length: count }, async () => (await send("http://library/")).text());
+  return [...new Set(await Promise.all(calls))];
+}
+
 void serve((code) => eval(code));

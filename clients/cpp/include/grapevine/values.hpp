@@ -75,14 +75,14 @@ struct PublishFailed : Error {
 /// What is empty comes from GRAPEVINE_URL, GRAPEVINE_TOKEN and so on, or from the daemon's files.
 struct Options {
     std::string overlay{}, url{}, token{}, token_file{};
-    std::string state{};       ///< The daemon's state folder. With it, no variable is read.
+    std::string state{};       ///< The daemon's state folder; then only GRAPEVINE_OVERLAY is read.
     std::string ca{};          ///< A PEM file with the certificate authorities to trust.
     Duration timeout{30'000};  ///< How long a call waits for a daemon that is away or busy.
     /// Gets the failures in the background, in any thread. Without it they go to stderr.
     std::function<void(const std::string&)> on_error{};
 };
 
-/// What a subscription follows. If it names nothing: all events.
+/// What a subscription follows. If it names nothing, also with empty lists: all events.
 struct Filter {
     Strings topics{};  ///< Patterns, such as "orders.*" or "orders.>".
     bool members = false, records = false;

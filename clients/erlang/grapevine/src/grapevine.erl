@@ -141,9 +141,10 @@ post_events(Client, Kind, Path, Body) ->
     end.
 
 %% @doc Follows `topics', `members', `records', `keys' and `services'. With none: all events.
-%% A list means those topics.
+%% A list means those topics. Empty lists alone are refused.
 -spec subscribe(client(), #{atom() => term()} | [binary()]) -> result(part()).
 subscribe(Client, Topics) when is_list(Topics) -> subscribe(Client, #{topics => Topics});
+subscribe(_, #{state := _}) -> {error, invalid("there is no option state; use keys", [])};
 subscribe(Client, Options) ->
     Has = fun(Key) -> not lists:member(maps:get(Key, Options, false), [false, []]) end,
     Wanted = (maps:without([keys, from_oldest | [cursor || not has_cursor(Options)]], Options))#{
@@ -151,7 +152,13 @@ subscribe(Client, Options) ->
         state => maps:get(keys, Options, []),
         from => case Has(from_oldest) of true -> oldest; false -> now end
     },
-    add_part(Client, #{route => subscriptions}, Wanted).
+    HasList = lists:member([], maps:values(maps:with([topics, keys, services], Options))),
+    case HasList andalso not lists:any(Has, [topics, members, records, keys, services]) of
+        true ->
+            Cure = "name something, or '>' for all topics",
+            {error, invalid("the lists of the subscription are empty; ~s", [Cure])};
+        false -> add_part(Client, #{route => subscriptions}, Wanted)
+    end.
 
 has_cursor(Options) -> not lists:member(maps:get(cursor, Options, <<>>), [<<>>, undefined]).
 
@@ -179,6 +186,7 @@ ask(Client, Name, Payload) -> ask(Client, Name, Payload, #{}).
 %% @doc Asks all members, or those that match conditions such as `<<"dc=fra">>'.
 -spec ask(client(), binary(), iodata(), #{where => [binary()], timeout => pos_integer()}) ->
     result(query_result()).
+ask(_, _, _, #{filter := _}) -> {error, invalid("there is no option filter; use where", [])};
 ask(Client, Name, Payload, Options) ->
     Timeout = maps:get(timeout, Options, 2000),
     Body = (maps:without([where, timeout], Options))#{

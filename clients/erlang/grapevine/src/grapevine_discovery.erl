@@ -38,7 +38,7 @@ settings(Options) ->
 
 setting(token, #{token := Token}) when is_function(Token, 0) -> Token();
 setting(Key, Options) when is_map_key(Key, Options) -> map_get(Key, Options);
-setting(_, #{state := _}) -> "";
+setting(Key, #{state := _}) when Key =/= overlay -> "";
 setting(token, #{token_file := _}) -> "";
 setting(Key, _) -> os:getenv("GRAPEVINE_" ++ string:uppercase(atom_to_list(Key)), "").
 

@@ -77,7 +77,7 @@ handle_call({start, Flags}, _, #{root := Root, ports := Ports} = State) ->
 handle_call(states, _, #{root := Root, ports := Ports} = State) ->
     {reply, [folder(Root, Index) || Index <- lists:seq(0, length(Ports) - 1)], State};
 handle_call({client, Folder}, _, #{clients := Clients} = State) ->
-    {ok, Client} = grapevine:start_link(#{state => Folder}),
+    {ok, Client} = grapevine:start_link(#{state => Folder, overlay => "test"}),
     {reply, {ok, Client}, State#{clients := [Client | Clients]}};
 handle_call({kill, Index}, _, #{ports := Ports} = State) ->
     {reply, end_daemon(lists:nth(Index + 1, Ports)), State}.

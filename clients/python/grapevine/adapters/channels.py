@@ -16,7 +16,6 @@ import atexit
 import collections
 import concurrent.futures
 import contextlib
-import hashlib
 import re
 import secrets
 import threading
@@ -27,7 +26,6 @@ from typing import Any
 
 import msgpack  # type: ignore[import]
 from channels.exceptions import MessageTooLarge  # type: ignore[import]
-from django.conf import settings  # type: ignore[import]
 
 from .._background_log import background_log
 from .._batch import PAYLOAD_BYTES_MAX
@@ -40,7 +38,6 @@ from .._subscription import Subscription
 from .._values import Event, Missed
 from .._waiting import Deadline
 from ._lossy_publisher import RESTART_SECONDS, LossyPublisher
-from ._namespace import read_namespace
 
 __all__ = ["MISSED", "ChannelLayer"]
 
@@ -51,9 +48,7 @@ _NOTICE = msgpack.packb({"type": MISSED})
 _RETRY_SECONDS = 5
 _DISCARD = "discard"
 # A topic has 128 bytes, of which "channels." needs 9, and a dot with a process 17.
-_QUALIFIED_NAME_MAX = 102
-# Packages of settings that unrelated projects often have.
-_COMMON_NAMES = "app backend conf config core default main project server settings src".split()
+_NAME_MAX = 102
 _CLIENT_OPTIONS = ("overlay", "url", "token", "token_file", "state", "ca", "timeout")
 _CHANNEL = re.compile(r".*\.([0-9a-f]{16})![0-9a-f]+", re.DOTALL)  # The group is its process.
 
@@ -68,37 +63,35 @@ class _Channel:
 
 
 class ChannelLayer:
-    """Processes with the same `name` and the same GRAPEVINE_NAMESPACE hear each other.
+    """Processes with the same `name` hear each other, if they use the same overlay.
 
-    The default name is the package of the settings. `capacity` limits the unread messages of one
-    channel. The other options are those of `Client`.
+    `name` is required. `capacity` limits the unread messages of one channel. The other options are
+    those of `Client`.
     """
 
     extensions = ["groups", "flush"]
 
     def __init__(self, name: str | None = None, capacity: int = 10_000, **options: Any) -> None:
-        is_guessed = name is None
         if name is None:
-            module = settings.configured and settings.SETTINGS_MODULE
-            name = module.partition(".")[0] if module else "default"
-        if not re.fullmatch(r"[\w-]{1,80}", name, re.ASCII):
-            raise ValueError(f"the name '{name}' is wrong; use 1 to 80 letters, digits, - and _")
+            raise TypeError(
+                'the channel layer needs a name; write "CONFIG": {"name": "YOUR-APPLICATION"}. '
+                'For a running one, see the changelog\'s upgrade step "Names of applications"'
+            )
+        if not re.fullmatch(r"[\w-]+(\.[\w-]+)?", name, re.ASCII) or len(name) > _NAME_MAX:
+            raise ValueError(
+                f"the name '{name}' is wrong; use 1 to {_NAME_MAX} letters, digits, - and _, "
+                "with at most one dot between them"
+            )
         if not isinstance(capacity, int) or capacity < 1:
             raise ValueError(f"the capacity {capacity!r} is wrong; give a positive int")
         if unknown := ", ".join(sorted(options.keys() - _CLIENT_OPTIONS)):
             known = ", ".join(("name", "capacity", *_CLIENT_OPTIONS))
             raise TypeError(f"remove {unknown} from CONFIG; Grapevine's layer knows only {known}")
-        self._prefix = f"channels.{_qualify(name)}"
+        self._prefix = f"channels.{name}"
         self._capacity, self._options = capacity, options
         self._init_process()
         watch_forks(self)
         _layers.append(self)
-        if is_guessed and name in _COMMON_NAMES:
-            background_log.warning(
-                "grapevine: the channel layer has guessed the name '%s', and shares its messages "
-                'with every project of that name; set "name" in its CONFIG',
-                name,
-            )
 
     def _init_process(self) -> None:
         self._lock = threading.RLock()
@@ -341,15 +334,6 @@ def _close_at_exit() -> None:
                 layer._publisher.trouble(),
             )
         layer._client.close(timeout=deadline.left())
-
-
-def _qualify(name: str) -> str:
-    """The part of the topics that names the application: NAME or NAME.NAMESPACE."""
-    if not (namespace := read_namespace()):
-        return name
-    if len(qualified := f"{name}.{namespace}") <= _QUALIFIED_NAME_MAX:
-        return qualified
-    return f"{name}.{hashlib.sha256(namespace.encode()).hexdigest()[:16]}"
 
 
 def _wake(waiters: list[asyncio.Future[None]]) -> None:

@@ -20,7 +20,6 @@ from .._errors import Error
 from .._fork import start_thread
 from .._keys import FollowedKeys
 from .._values import Entry
-from ._namespace import read_namespace
 
 __all__ = ["GrapevineProvider"]
 
@@ -36,15 +35,10 @@ _LOGGED_MAX = 10_000
 
 
 class GrapevineProvider(AbstractProvider):
-    """Reads the flag NAME from a local copy of the key `prefix` + NAME. It survives a fork.
-
-    GRAPEVINE_NAMESPACE and a slash are appended to the prefix, if that variable is set.
-    """
+    """Reads the flag NAME from a local copy of the key `prefix` + NAME. It survives a fork."""
 
     def __init__(self, client: Client | None = None, prefix: str = "flags/") -> None:
         super().__init__()
-        if namespace := read_namespace():
-            prefix += f"{namespace}/"
         self._given_client, self._prefix = client, prefix
         self._client = client or Client()
         self._keys: FollowedKeys | None = None

@@ -46,9 +46,10 @@ module Grapevine
 
     # Follows patterns of topics, members, records, prefixes of keys, and services; if nothing is
     # named, all events. Returns a Subscription. With a block it yields each item with the
-    # subscription, and closes that when the block breaks or raises.
-    def subscribe(*topics, members: false, records: false, keys: [], services: [], cursor: nil,
+    # subscription, and closes that when the block breaks or raises. Empty lists alone are refused.
+    def subscribe(*topics, members: false, records: false, keys: nil, services: nil, cursor: nil,
                   from_oldest: false)
+      Support.refuse_empty_lists(*topics, members, records, keys, services)
       others = { members:, records:, state: Array(keys), services: Array(services) }
       events = topics.flatten.any? || others.values.flatten.none?
       wanted = { topics: topics.flatten, events:, cursor:, from: ('oldest' if from_oldest) }

@@ -16,7 +16,7 @@ module Grapevine
 
     def initialize(overlay: nil, url: nil, token: nil, token_file: nil, state: nil, ca_file: nil)
       variable = ->(name) { ENV["GRAPEVINE_#{name}"].to_s[/.+/m] unless state }
-      @overlay = overlay || variable['OVERLAY']
+      @overlay = overlay || ENV['GRAPEVINE_OVERLAY'].to_s[/.+/m]
       @state = state || variable['STATE']
       @token_file = token_file || variable['TOKEN_FILE']
       @token = token || (variable['TOKEN'] unless token_file)

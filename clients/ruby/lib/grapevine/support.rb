@@ -25,6 +25,14 @@ module Grapevine
       raise TypeError, "got a value of the class #{bytes.class}; pass a String, such as its to_json"
     end
 
+    # Without it, a subscription to a list that happens to be empty would get all events.
+    def refuse_empty_lists(*fields)
+      return if fields.none? || fields.flatten.any?
+
+      raise ArgumentError,
+            "the lists of the subscription are empty; name something, or '>' for all topics"
+    end
+
     def record(items)
       items.to_h { |item| [item['key'], bytes_at(item, 'value')&.then { |bytes| text(bytes) }] }
     end

@@ -34,7 +34,7 @@ module Grapevine
 
     # A new client of one daemon. It is closed with the group.
     def client(index = 0, **options)
-      Client.new(state: states.fetch(index), **options).tap { |client| @clients << client }
+      Client.new(state: states.fetch(index), overlay: 'test', **options).tap { @clients << _1 }
     end
 
     # Ends one daemon as a crash would.

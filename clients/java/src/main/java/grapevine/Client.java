@@ -105,6 +105,12 @@ public final class Client implements AutoCloseable {
     return publishers.open();
   }
 
+  /** Follows all events. */
+  public Subscription subscribe() {
+    return subscribe(new Filter());
+  }
+
+  /** An empty array is refused. */
   public Subscription subscribe(String... topics) {
     return subscribe(new Filter().topics(topics));
   }

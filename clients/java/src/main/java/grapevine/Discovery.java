@@ -17,6 +17,11 @@ final class Discovery {
   record Endpoint(String url, String token, Path tokenFile) {}
 
   Discovery(Options options) {
+    if (!variable("GRAPEVINE_NAMESPACE").isEmpty()) {
+      throw new IllegalArgumentException(
+          "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; replace it with"
+              + " GRAPEVINE_OVERLAY, as the changelog's upgrade step \"Environments\" says");
+    }
     given = new HashMap<>(options.given);
     if (given.containsKey("TOKEN_FILE")) given.putIfAbsent("TOKEN", "");
     if (!setting("URL").matches("|(https?://|unix:).+")) {
@@ -26,9 +31,9 @@ final class Discovery {
   }
 
   String setting(String name) {
-    // Who names a state folder means that daemon, whatever the environment says.
-    String value =
-        given.getOrDefault(name, given.containsKey("STATE") ? "" : variable("GRAPEVINE_" + name));
+    // Who names a state folder means that daemon, but not just any overlay of it.
+    boolean isIgnored = given.containsKey("STATE") && !name.equals("OVERLAY");
+    String value = given.getOrDefault(name, isIgnored ? "" : variable("GRAPEVINE_" + name));
     return name.equals("TOKEN") ? value.strip() : value; // A Secret may end with a line feed.
   }
 

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** What to follow. If it names nothing: all events. */
+/** What to follow. If it names nothing: all events. One that has only empty lists is refused. */
 public final class Filter {
   private final Map<String, Object> fields = new HashMap<>();
   String cursor = "";
@@ -44,8 +44,13 @@ public final class Filter {
 
   Map<String, Object> body() {
     var body = new HashMap<>(fields);
-    body.values().removeIf(List.of()::equals);
-    body.put("events", body.containsKey("topics") || Set.of("from").containsAll(body.keySet()));
+    boolean hasEmptyList = body.values().removeIf(List.of()::equals);
+    boolean namesNothing = Set.of("from").containsAll(body.keySet());
+    if (hasEmptyList && namesNothing) {
+      throw new IllegalArgumentException(
+          "the lists of the subscription are empty; name something, or '>' for all topics");
+    }
+    body.put("events", body.containsKey("topics") || namesNothing);
     return body;
   }
 

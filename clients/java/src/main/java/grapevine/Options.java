@@ -27,7 +27,7 @@ public final class Options {
     return with("TOKEN_FILE", file.toString());
   }
 
-  /** The daemon's state folder. With it, the environment is not read. */
+  /** The daemon's state folder. With it, only GRAPEVINE_OVERLAY is read. */
   public Options state(Path folder) {
     return with("STATE", folder.toString());
   }

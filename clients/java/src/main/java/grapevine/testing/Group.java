@@ -46,7 +46,8 @@ public final class Group implements AutoCloseable {
 
   /** A new client of one daemon. It is closed with the group. */
   public Client client(int index) {
-    var client = new Client(new Options().state(state(Objects.checkIndex(index, daemons.size()))));
+    Path state = state(Objects.checkIndex(index, daemons.size()));
+    var client = new Client(new Options().state(state).overlay("test"));
     clients.add(client);
     return client;
   }

@@ -66,6 +66,7 @@ final class Client(java: grapevine.Client) extends Resource {
   /** For many events whose ids you do not need. */
   def publisher(): Publisher = new Publisher(java.publisher(), threads)
 
+  def subscribe(): Future[Subscription] = subscribe(Filter())
   def subscribe(topics: String*): Future[Subscription] = subscribe(Filter(topics))
   def subscribe(filter: Filter): Future[Subscription] =
     timed(java => new Subscription(java.subscribe(ToJava.filter(filter)), threads))

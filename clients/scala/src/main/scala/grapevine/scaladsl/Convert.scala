@@ -21,12 +21,15 @@ private object ToJava {
   }
 
   def filter(from: Filter): grapevine.Filter = {
-    val to = new grapevine.Filter().topics(from.topics: _*).keys(from.keys: _*)
+    val to = new grapevine.Filter()
+    if (from.topics ne NoList) to.topics(from.topics: _*)
+    if (from.keys ne NoList) to.keys(from.keys: _*)
+    if (from.services ne NoList) to.services(from.services: _*)
     if (from.members) to.members()
     if (from.records) to.records()
     if (from.fromOldest) to.fromOldest()
     from.cursor.foreach(to.cursor(_))
-    to.services(from.services: _*)
+    to
   }
 
   def service(from: Service): grapevine.Service = {

@@ -4,13 +4,23 @@ import java.net.URI
 import org.apache.pekko.util.ByteString
 import scala.concurrent.duration.FiniteDuration
 
-/** What to follow. If it names nothing: all events. `keys` are prefixes in the shared map. */
+/** An empty list that a filter can tell from one that the application has given. */
+private object NoList extends Seq[String] {
+  def apply(index: Int): String = List.empty[String](index)
+  def length: Int = 0
+  def iterator: Iterator[String] = Iterator.empty
+}
+
+/**
+ * What to follow. If it names nothing: all events. One that has only empty lists is refused.
+ * `keys` are prefixes in the shared map.
+ */
 final case class Filter(
-    topics: Seq[String] = Nil,
+    topics: Seq[String] = NoList,
     members: Boolean = false,
     records: Boolean = false,
-    keys: Seq[String] = Nil,
-    services: Seq[String] = Nil,
+    keys: Seq[String] = NoList,
+    services: Seq[String] = NoList,
     cursor: Option[String] = None,
     fromOldest: Boolean = false
 )

@@ -40,8 +40,6 @@ public final class GrapevineProvider extends EventProvider {
   private static final Pattern NUMBER = Pattern.compile("-?\\d+(\\.\\d+)?([eE][+-]?\\d+)?");
   // The log shows only a short word or number, because any other value may be a secret.
   private static final Pattern HARMLESS = Pattern.compile("[A-Za-z]{0,8}|[0-9.,-]{1,3}");
-  // 63 is the limit of a namespace in Kubernetes.
-  private static final Pattern NAMESPACE = Pattern.compile("[\\w-]{1,63}");
   // As many as a prefix can have keys. At the limit all are forgotten, and may be logged once more.
   private static final int LOGGED_MAX = 10_000;
   private final Set<UUID> logged = new HashSet<>(); // The hashes of keys with unreadable values.
@@ -50,24 +48,10 @@ public final class GrapevineProvider extends EventProvider {
   private volatile FollowedKeys keys;
   private volatile Thread watcher;
 
-  /**
-   * The usual prefix is "flags/". GRAPEVINE_NAMESPACE and a slash are appended to it, if that
-   * variable is set. The caller closes the client.
-   *
-   * @throws IllegalArgumentException if the variable has a wrong value
-   */
+  /** The usual prefix is "flags/". The caller closes the client. */
   public GrapevineProvider(Client client, String prefix) {
     this.client = client;
-    this.prefix = qualify(prefix);
-  }
-
-  private static String qualify(String prefix) {
-    String namespace = System.getenv("GRAPEVINE_NAMESPACE");
-    if (namespace == null || namespace.isEmpty()) return prefix;
-    if (NAMESPACE.matcher(namespace).matches()) return prefix + namespace + "/";
-    String cure = "use 1 to 63 letters, digits, - and _, or unset it";
-    throw new IllegalArgumentException(
-        "the value '" + namespace + "' of GRAPEVINE_NAMESPACE is wrong; " + cure);
+    this.prefix = prefix;
   }
 
   @Override
