@@ -54,8 +54,10 @@ struct TokenCreate : DaemonCommand {
     TextOption name{this, "name NAME", "Who or what uses the token."};
     ListOption scopes{this, "--scope SCOPE", "What it may do. May be repeated.", kRequired,
                       Choices{"read", "publish", "admin"}};
-    ListOption overlays{this, "-o,--overlay NAME",
-                        "Only in this overlay. May be repeated. Default: all.", NotEmpty{}};
+    ListOption overlays{
+        this, "-o,--overlay NAME",
+        "Only in this overlay. May be repeated. Default: $GRAPEVINE_OVERLAY, else all.",
+        NotEmpty{}};
     ListOption services{this, "--service NAME",
                         "It may change this service; * stands for any text. May be repeated.",
                         NotEmpty{}};
@@ -70,8 +72,10 @@ struct TokenCreate : DaemonCommand {
         json::object wanted;
         wanted["scopes"] = json::array(scopes->begin(), scopes->end());
         if (!name->empty()) wanted["name"] = *name;
-        if (!overlays->empty())
-            wanted["overlays"] = json::array(overlays->begin(), overlays->end());
+        std::vector<std::string> names = *overlays;
+        if (std::string own = console.variable("GRAPEVINE_OVERLAY"); names.empty() && !own.empty())
+            names.push_back(std::move(own));
+        if (!names.empty()) wanted["overlays"] = json::array(names.begin(), names.end());
         if (!services->empty())
             wanted["services"] = json::array(services->begin(), services->end());
         if (!keys->empty()) wanted["keys"] = json::array(keys->begin(), keys->end());
@@ -81,7 +85,7 @@ struct TokenCreate : DaemonCommand {
             console.err << fmt::format("the token is shown only once; its id is {}\n",
                                        safe_text(text_at(created, "id")));
         }
-        for (const std::string& overlay : *overlays) {
+        for (const std::string& overlay : names) {
             const auto shown = remote.get("/v1/overlays/" + percent_encoded(overlay));
             if (shown || shown.error().code != ExitCode::not_found) continue;
             console.err << fmt::format("warning: this daemon is not in an overlay '{}' yet\n",
