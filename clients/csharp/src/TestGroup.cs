@@ -34,7 +34,8 @@ namespace Grapevine.Testing {
 
     /// <summary>A new client of one daemon. It is disposed with the group.</summary>
     public GrapevineClient Client(int index = 0) {
-      clients.Add(new GrapevineClient(new ClientOptions { State = states[index], Overlay = "test" }));
+      var options = new ClientOptions { State = states[index], Overlay = "test" };
+      clients.Add(new GrapevineClient(options));
       return clients.Last();
     }
 
