@@ -92,6 +92,12 @@ class Tokens(Case):
             self.assertEqual(self.writes(), kinds)
             self.assertRegex(self.one.ok("token", "list"), rf"t{number} +publish +\* +{shown}")
 
+    def test_a_new_token_is_for_the_overlay_of_the_environment(self) -> None:
+        for flags, status in (((), 403), (("--overlay", "demo"), 200), (("--overlay", "*"), 200)):
+            self.token = self.one.ok("token", "create", "--scope", "read", *flags,
+                                     GRAPEVINE_OVERLAY="staging").strip()
+            self.assertEqual(self.native("GET", "/members"), status, flags)
+
     def test_a_limit_on_a_reader_is_refused_with_its_cure(self) -> None:
         code, out, err = self.one.run("token", "create", "--scope", "read", "--topic", "order.>")
         self.assertNotEqual(code, 0)
