@@ -120,7 +120,6 @@ export interface components {
                 [key: string]: number;
             };
             settings?: components["schemas"]["OverlaySetting"][];
-            shared_service_files?: string[];
         };
         OverlayList: {
             overlays: components["schemas"]["Overlay"][];
@@ -969,6 +968,18 @@ export interface components {
             changed: components["schemas"]["ServiceInstance"][];
             removed: string[];
         };
+        FailingItem: {
+            type: "failing";
+            subscription: string;
+            is_whole: boolean;
+            added: string[];
+            removed: string[];
+        };
+        ExistenceItem: {
+            type: "existence";
+            subscription: string;
+            is_service: boolean;
+        };
         KeysItem: {
             type: "keys";
             subscription: string;
@@ -981,7 +992,7 @@ export interface components {
             subscription: string;
             problem: components["schemas"]["Problem"];
         };
-        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["BatchItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"];
+        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["BatchItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["FailingItem"] | components["schemas"]["ExistenceItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"];
         SubscriptionStart: {
             cursor: string;
             names_all_streams?: boolean;
@@ -989,6 +1000,8 @@ export interface components {
         LookupBody: {
             name: string;
             tags?: string[];
+            with_failing?: boolean;
+            only_existence?: boolean;
         };
         FollowBody: {
             prefix: string;
@@ -1134,7 +1147,6 @@ export interface components {
             operator?: string;
             draft?: string;
             signatures?: string[];
-            operator_key?: string;
         };
         Wipe: {
             part: string;
@@ -1149,7 +1161,6 @@ export interface components {
             operator?: string;
             draft?: string;
             signatures?: string[];
-            operator_key?: string;
         };
         Decision: {
             kind: "rotation" | "settings" | "wipe" | "summary";
@@ -1167,7 +1178,6 @@ export interface components {
             operator?: string;
             draft?: string;
             signatures?: string[];
-            operator_key?: string;
         };
         Admission: {
             mode: "off" | "report" | "enforce";
@@ -1280,7 +1290,6 @@ export interface components {
             operator?: string;
             draft?: string;
             signatures?: string[];
-            operator_key?: string;
         };
         Summary: {
             is_on: boolean;
@@ -1318,13 +1327,11 @@ export interface components {
             operator?: string;
             draft?: string;
             signatures?: string[];
-            operator_key?: string;
         };
         SummaryRemoval: {
             operator?: string;
             draft?: string;
             signatures?: string[];
-            operator_key?: string;
         };
         LoginWish: {
             scopes?: ("read" | "publish" | "admin")[];
@@ -1351,6 +1358,7 @@ export interface components {
             services?: string[];
             keys?: string[];
             topics?: string[];
+            record_keys?: string[];
             created_at_ms: number;
         };
         TokenList: {
@@ -1372,6 +1380,7 @@ export interface components {
             services?: string[];
             keys?: string[];
             topics?: string[];
+            record_keys?: string[];
             created_at_ms: number;
             token: string;
         };
@@ -1536,6 +1545,8 @@ export type SessionNotice = components['schemas']['SessionNotice'];
 export type PositionItem = components['schemas']['PositionItem'];
 export type BatchItem = components['schemas']['BatchItem'];
 export type InstancesItem = components['schemas']['InstancesItem'];
+export type FailingItem = components['schemas']['FailingItem'];
+export type ExistenceItem = components['schemas']['ExistenceItem'];
 export type KeysItem = components['schemas']['KeysItem'];
 export type StaleItem = components['schemas']['StaleItem'];
 export type SessionItem = components['schemas']['SessionItem'];
