@@ -156,5 +156,6 @@ def test_certificates_and_the_logins_of_gossiperl_are_read_again(tmp_path: pathl
         assert (status_with(OLD), status_with(NEW)) == (401, 200)
         for listener in ("http", "gossiperl_rest"):
             assert served_certificate(agent.run_file[listener]) == certificate
-        write_settings(NEW, rest_ssl=None)
+        (tmp_path / "copy.pem").write_text(certificate)
+        write_settings(NEW, rest_ssl={"certfile": "copy.pem", "keyfile": "key.pem"})
         assert reload() == (0, ["gossiperl.settings"])

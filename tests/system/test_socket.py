@@ -104,6 +104,8 @@ def test_only_the_daemons_own_container_administers():
         pytest.skip("this needs root")
     d1 = Agent(*OVERLAY, "--http-socket-group", GROUP, "--http-socket-admins", "container",
                prefix=container)
+    d1.folder.chmod(0o755)
+    d1.arguments += ["--http-socket", str(d1.folder / "api.sock")]
     try:
         d1.start()
         url = ("--url", f"unix:{d1.run_file['socket']}")
@@ -118,6 +120,14 @@ def test_only_the_daemons_own_container_administers():
     finally:
         d1.kill()  # unshare passes no other signal on.
         end(d1)
+
+
+def test_a_daemon_that_sees_all_processes_refuses_to_confine_administrators():
+    if os.readlink("/proc/self/ns/pid") != "pid:[4026531836]":
+        pytest.skip("this needs the first PID namespace")
+    with pytest.raises(AssertionError, match="http.socket_admins.*\n.*without hostPID"):
+        with Agent(*OVERLAY, "--http-socket-admins", "container"):
+            pass
 
 
 def test_the_members_of_a_group_may_read_and_publish():

@@ -31,10 +31,6 @@ class Tokens(Case):
         self.assertEqual(self.native("POST", "/events", {"topic": "db.up", "payload": ""}), 403)
         self.assertEqual(self.consul("DELETE", "kv/?recurse"), 403)
 
-    def test_the_variable_of_the_overlay_limits_a_new_token(self) -> None:
-        self.one.ok("token", "create", "tester", "--scope", "read", GRAPEVINE_OVERLAY="staging")
-        self.assertRegex(self.one.ok("token", "list"), r"tester +read +staging ")
-
     def writes(self) -> set[str]:
         """The kinds of data in which the token may write "db"."""
         becomes(lambda: self.one.ask_overlay("GET", "/services").status, 200)

@@ -86,6 +86,7 @@ struct TokenCreate : DaemonCommand {
                                        safe_text(text_at(created, "id")));
         }
         for (const std::string& overlay : names) {
+            if (overlay == "*") continue;
             const auto shown = remote.get("/v1/overlays/" + percent_encoded(overlay));
             if (shown || shown.error().code != ExitCode::not_found) continue;
             console.err << fmt::format("warning: this daemon is not in an overlay '{}' yet\n",
