@@ -35,7 +35,8 @@ type Options struct {
 func (o *Options) complete() error {
 	if os.Getenv("GRAPEVINE_NAMESPACE") != "" {
 		return fmt.Errorf("GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; "+
-			"replace it with GRAPEVINE_OVERLAY, as the changelog's upgrade step %q says", "Environments")
+			"follow the changelog's upgrade step %q; setting GRAPEVINE_OVERLAY in its place is not enough",
+			"Environments")
 	}
 	if o.Overlay == "" {
 		o.Overlay = os.Getenv("GRAPEVINE_OVERLAY")

@@ -2,7 +2,7 @@
 
 import pytest
 
-NAMESPACE_ERROR = 'with GRAPEVINE_OVERLAY, as the changelog\'s upgrade step "Environments" says'
+NAMESPACE_ERROR = 'follow the changelog\'s upgrade step "Environments"'
 _LONGEST = "s" * 63
 _HASH = "60ed9b7a6df820cf"
 # A name and a GRAPEVINE_NAMESPACE of 0.8.0, and the name that the step makes of them.

@@ -22,8 +22,9 @@ class Settings:
     def __init__(self, **given: str | os.PathLike[str] | None) -> None:
         if os.environ.get("GRAPEVINE_NAMESPACE"):
             raise ValueError(
-                "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; replace it "
-                'with GRAPEVINE_OVERLAY, as the changelog\'s upgrade step "Environments" says'
+                "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; follow the "
+                'changelog\'s upgrade step "Environments"; setting GRAPEVINE_OVERLAY in its place '
+                "is not enough"
             )
 
         def value(name: str) -> str:

@@ -19,8 +19,9 @@ final class Discovery {
   Discovery(Options options) {
     if (!variable("GRAPEVINE_NAMESPACE").isEmpty()) {
       throw new IllegalArgumentException(
-          "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; replace it with"
-              + " GRAPEVINE_OVERLAY, as the changelog's upgrade step \"Environments\" says");
+          "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart; follow the"
+              + " changelog's upgrade step \"Environments\"; setting GRAPEVINE_OVERLAY in its place"
+              + " is not enough");
     }
     given = new HashMap<>(options.given);
     if (given.containsKey("TOKEN_FILE")) given.putIfAbsent("TOKEN", "");
