@@ -255,7 +255,7 @@ def test_no_user_of_an_application_administers_the_daemon(site: Site) -> None:
             kubectl apply -f -""")
         site.wait_for_rollout("root", "deployment/chat")
         site.shows(f"kubectl -n root exec deployment/chat -- {ASK_FOR_KEY}", f"{user} 403")
-    check("gvi_" in ask(site, "invite -o prod"), "only the daemon's own container gets the key")
+    check("gv1." in ask(site, "invite -o prod"), "only the daemon's own container gets the key")
     delete_namespaces(site, "root")
 
 
@@ -282,15 +282,18 @@ def check_data_stays_apart(site: Site) -> None:
     for name in ENVIRONMENTS:
         for command in (f"state put flags/payments {name}", f"state set-add names {name}",
                         "state count visits 1", f"publish order {name}",
-                        f"record set only-{name} yes", f"aggregate set of-{name} --function count"):
+                        f"record set only-{name} yes"):
             site.run(pod(name, command))
+        ask(site, f"aggregate set of-{name} --function count -o {name}")
     for namespace, name in (("prod", "prod"), ("staging", "staging"), ("shop", "prod")):
         site.shows(pod(namespace, "state get visits"), "1")
         # All data has been written by now, so the last event comes after any that has crossed.
         site.run(pod(namespace, f"publish order last-{namespace}"))
-        for command in ("state get flags/payments", "state get names", "record list",
-                        "aggregate list", "subscribe order --from oldest --count 2"):
-            site.shows(f"{pod(namespace, command)} | grep -o 'prod\\|staging' | sort -u", name)
+        records = "; ".join(pod(namespace, f"record list --member {node}") for node in site.nodes)
+        commands = ("state get flags/payments", "state get names", "aggregate list",
+                    "subscribe order --from oldest --count 2")
+        for script in (f"({records})", *(pod(namespace, command) for command in commands)):
+            site.shows(f"{script} | grep -o 'prod\\|staging' | sort -u", name)
     tell("keys, sets, counters, events, records and aggregates stay in their environment")
 
 
