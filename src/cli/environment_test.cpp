@@ -45,6 +45,24 @@ TEST(Environments, a_command_that_only_reads_ignores_a_namespace) {
     }
 }
 
+TEST(Environments, a_token_that_cannot_list_the_overlays_is_told_to_name_one) {
+    FakeDaemon daemon;
+    daemon.on("GET /v1/overlays", 403, R"({"type":"urn:grapevine:forbidden","detail":"no scope"})");
+    const Ended ended = ask(daemon, {"state", "put", "web/a", "1"});
+    EXPECT_TRUE(ended.err.contains("no overlay is named")) << ended.err;
+    EXPECT_TRUE(ended.err.contains("--overlay NAME")) << ended.err;
+}
+
+TEST(Environments, a_unit_and_a_drop_in_give_their_overlay_to_the_program) {
+    const FakeDaemon daemon;
+    for (const Words& program : {Words{}, Words{"--", "/bin/true"}}) {
+        Words words{"service", "unit", "web", "--port", "80", "-o", "staging"};
+        words.insert(words.end(), program.begin(), program.end());
+        const Ended ended = run_in("", daemon, words);
+        EXPECT_TRUE(ended.out.contains("\nEnvironment=GRAPEVINE_OVERLAY=staging\n")) << ended.err;
+    }
+}
+
 TEST(Environments, an_empty_namespace_is_none) {
     FakeDaemon daemon;
     const Ended ended = run_in("", daemon, {"state", "put", "color", "red"});

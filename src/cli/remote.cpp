@@ -279,10 +279,9 @@ Attempt<std::string> Remote::overlay() {
     if (!listed) {
         // A token may allow the request, and not the list of overlays.
         Failure failure = std::move(listed.error());
-        const bool is_known =
-            failure.cure == token_hint_ || failure.problem.ends_with(":unauthenticated");
-        if (failure.code == ExitCode::failed && !is_known) {
-            failure.cure = "say which with --overlay NAME";
+        if (failure.problem.ends_with(":forbidden")) {
+            failure.message = "no overlay is named, and looking it up needs the scope read";
+            failure.cure = "name it with --overlay NAME or in GRAPEVINE_OVERLAY";
         }
         return std::unexpected(std::move(failure));
     }

@@ -441,6 +441,22 @@ def test_the_commands_of_a_unit_follow_a_process():
         return check("web.service" not in verified.stderr, "systemd accepts the unit", verified)
 
 
+def test_a_program_gets_the_overlay_in_which_it_is_registered():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+
+        def given(*flags, **variables):
+            code, out, err = run("service", "run", "web", "--port", 81, *flags, "--", "sh", "-c",
+                                 'echo "$GRAPEVINE_OVERLAY"',
+                                 GRAPEVINE_URL=f"unix:{host.state}/api.sock", **variables)
+            check(code == OK, "the program runs", err)
+            return out.strip()
+
+        only = host.ask("GET", "/v1/overlays").json["overlays"][0]["name"]
+        check(given() == only, "the daemon's only overlay")
+        check(given("-o", only, GRAPEVINE_OVERLAY="prod") == only, "the flag wins")
+
+
 def test_programs_are_listed_whenever_they_and_the_daemon_run():
     with Overlay() as overlay:
         host = overlay.add("one")

@@ -63,6 +63,20 @@ class Templates(RenderTest):
             self.assertEqual(modes, {"new": mode, "staged": mode, "old": 0o604, "named": 0o664,
                                      "state": 0o700})
 
+    def test_its_commands_and_its_program_get_its_overlay(self):
+        self.put("given", "1")
+        for variable, flags in (("", ()), ("demo", ()), ("prod", ("-o", "demo"))):
+            render = self.renderer(
+                of_key("given") + QUICK + "".join(
+                    f'{step} = ["sh", "-c", "echo $GRAPEVINE_OVERLAY > {step}"]\n'
+                    for step in ("check", "reload")))
+            render.run(*flags, "--exec", "--", "sh", "-c", 'echo $GRAPEVINE_OVERLAY > "$0"',
+                       render.folder / "program", prefix=("env", f"GRAPEVINE_OVERLAY={variable}"))
+            self.assertEqual([render.read(name) for name in ("check", "program")], ["demo\n"] * 2)
+            self.put("given", f"after {variable}")
+            render.run("--once", *flags, prefix=("env", f"GRAPEVINE_OVERLAY={variable}"))
+            self.assertEqual(render.read("reload"), "demo\n")
+
     def test_by_hand_it_prints_and_writes_nothing(self):
         self.put("hand", "new")
         render = self.renderer(of_key("hand", text="{{value}}\n") + 'mode = "0600"')

@@ -53,6 +53,7 @@ class Handlers(RenderTest):
         self.assertEqual((record["old"]["record"], record["new"]["record"]), ({}, {"r": "1"}))
         self.assertEqual((key["old"]["value"], key["new"]["value"]), ("red", "blue"))
         self.assertNotIn("SECRET", render.read("env"))
+        self.assertIn("GRAPEVINE_OVERLAY=demo\n", render.read("env"))
 
     def test_a_large_set_is_read_whole(self):
         for first in (0, 750):

@@ -271,6 +271,8 @@ struct ServiceRun : OverlayCommand {
                 << std::flush;
         }
         runtime::ProcessOptions process{.arguments = *program, .is_guarded = true};
+        if (const auto named = registration.in_its_overlay(connection); !named.overlay.empty())
+            process.environment.emplace_back("GRAPEVINE_OVERLAY", named.overlay);
         if (console.variable(kXdsVariable).empty() && console.variable(kXdsFileVariable).empty()) {
             // The variable cannot be set later, so the usual address stands in for an unknown one.
             const std::string usual(daemon::kUsualXdsAddress);
@@ -405,8 +407,9 @@ void add_service_run(Commands& family) {
 The service is listed while the program runs, and unavailable everywhere within half a second after
 a crash, which 'grapevine status' then shows. On SIGTERM it is taken out of all lists first; a unit
 of systemd needs KillMode=mixed for that. If a program with this name runs on another port, this one
-gets the id NAME-PORT. The exit code is that of the program. If the daemon serves xDS, the program
-gets GRPC_XDS_BOOTSTRAP_CONFIG, unless that or GRPC_XDS_BOOTSTRAP is set.)");
+gets the id NAME-PORT. The exit code is that of the program. The program gets the overlay in
+GRAPEVINE_OVERLAY. If the daemon serves xDS, it also gets GRPC_XDS_BOOTSTRAP_CONFIG, unless that or
+GRPC_XDS_BOOTSTRAP is set.)");
 }
 
 }  // namespace grapevine::cli

@@ -67,6 +67,8 @@ struct ServiceUnit : OverlayCommand {
         if (!program->empty()) text += fmt::format("Description={}\n", spec.name);
         text += "Wants=grapevine.service\nAfter=grapevine-started.target\n\n[Service]\n";
         if (!program->empty()) text += GV_TRY(program_lines());
+        if (!overlay_.empty())
+            text += fmt::format("Environment={}\n", unit_word("GRAPEVINE_OVERLAY=" + overlay_));
         if (!unit->empty()) text += "ExecStop=\n";
         text += GV_TRY(registration_lines(spec));
         if (!unit->empty()) text += GV_TRY(lines_of_its_stop());

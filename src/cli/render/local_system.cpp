@@ -179,6 +179,7 @@ LocalSystem::LocalSystem(runtime::Loop& loop, Connection connection, const Conso
       state_folder_(std::move(state_folder)),
       on_news_(std::move(on_news)) {
     connection_.retry_seconds = 0;  // The renderer tries again by itself.
+    if (connection_.overlay.empty()) connection_.overlay = console.variable("GRAPEVINE_OVERLAY");
 }
 
 // -- Files --
@@ -256,6 +257,13 @@ Outcome<void> LocalSystem::save(const std::string& name, const boost::json::valu
 
 // -- Processes --
 
+runtime::ProcessOptions LocalSystem::in_our_overlay(runtime::ProcessOptions options) {
+    const std::scoped_lock lock(mutex_);
+    if (!connection_.overlay.empty())
+        options.environment.emplace_back("GRAPEVINE_OVERLAY", connection_.overlay);
+    return options;
+}
+
 std::unique_ptr<Job> LocalSystem::run(const render::Command& command) {
     runtime::ProcessOptions options{.arguments = command.arguments,
                                     .environment = command.environment,
@@ -265,7 +273,7 @@ std::unique_ptr<Job> LocalSystem::run(const render::Command& command) {
     if (command.is_error_in_output) options.standard_error = runtime::OutputTarget::pipe();
     auto job = std::make_unique<CommandJob>();
     job->run = runtime::run_command(
-        loop_, std::move(options), command.timeout, kOutputBytes,
+        loop_, in_our_overlay(std::move(options)), command.timeout, kOutputBytes,
         [this, &ended = job->ended, name = command.arguments.front()](const auto& ran) {
             ended = result_of_command(name, ran);
             on_news_();
@@ -274,7 +282,8 @@ std::unique_ptr<Job> LocalSystem::run(const render::Command& command) {
 }
 
 Outcome<std::unique_ptr<render::Process>> LocalSystem::start(const render::Texts& arguments) {
-    auto child = GV_TRY(runtime::ChildProcess::spawn({.arguments = arguments, .is_guarded = true}));
+    auto child = GV_TRY(
+        runtime::ChildProcess::spawn(in_our_overlay({.arguments = arguments, .is_guarded = true})));
     return std::make_unique<LocalProcess>(std::move(child));
 }
 

@@ -9,6 +9,7 @@
 #include "cli/remote.hpp"
 #include "render/system.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/process/process.hpp"
 
 namespace grapevine::cli {
 
@@ -49,6 +50,8 @@ public:
 private:
     /// With the name of the overlay, which stays when the daemon enters a second one. Any thread.
     Attempt<Connection> connection();
+    /// Adds GRAPEVINE_OVERLAY, unless no overlay is named and the daemon has not answered yet.
+    runtime::ProcessOptions in_our_overlay(runtime::ProcessOptions options);
 
     runtime::Loop& loop_;
     std::mutex mutex_;  ///< For `connection_`.
