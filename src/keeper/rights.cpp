@@ -92,8 +92,19 @@ Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpe
                          "give it a ServiceID, or use a token without limits");
     }
     GV_TRY_VOID(control::permit_service(by.names, spec.name));
-    if (const service::Registration* const held = local.find(spec.id))
+    if (const service::Registration* const held = local.find(spec.id)) {
+        if (!control::permit_service(by.names, held->spec.name)) {
+            return forbidden(
+                "id",
+                fmt::format("the id '{}' is taken by an instance of the service '{}', which this "
+                            "token may not change",
+                            spec.id, held->spec.name),
+                fmt::format("choose another id (--id), or have an administrator run 'grapevine "
+                            "service deregister {}'",
+                            spec.id));
+        }
         GV_TRY_VOID(check_act(local, *held, by, control::ServiceAct::replace));
+    }
     if (has_check(spec, control::CheckType::script)) {
         return forbidden("checks", "programs are run for services of files only",
                          "define the service in a file of the folder services.d on the host");

@@ -64,6 +64,26 @@ class Tokens(Case):
             self.assertEqual(self.writes(), kinds, flags)
             self.assertRegex(listed, rf"t{number} +publish +\* +{shown}")
 
+    def test_a_limited_token_reports_no_conditions_of_the_host(self) -> None:
+        report = {"reporter": "render", "conditions": [
+            {"name": "template_failing", "subject": "haproxy", "text": "forged", "cure": ""}]}
+        becomes(lambda: self.one.ask_overlay("GET", "/services").status, 200)
+        self.assertEqual(self.native("PUT", "/conditions", report), 403)
+        self.token = self.one.ok("token", "create", "render", "--scope", "publish",
+                                 "--key-prefix", "*").strip()
+        self.assertEqual(self.native("PUT", "/conditions", report), 204)
+
+    def test_an_id_that_another_service_has_taken_is_named_as_the_cause(self) -> None:
+        becomes(lambda: self.native("PUT", "/services/api", {"name": "web", "port": 1}), 200)
+        token = self.one.ok("token", "create", "api", "--scope", "publish", "--service", "api")
+        refused = self.one.ask_overlay("PUT", "/services/api", {"port": 2}, token=token.strip())
+        self.assertEqual(refused.status, 403)
+        self.assertIn("'api' is taken by an instance of the service 'web'", refused.json["detail"])
+        self.assertIn("grapevine service deregister api", refused.json["cure"])
+        self.one.ok("service", "deregister", "api")
+        self.token = token.strip()
+        self.assertEqual(self.native("PUT", "/services/api", {"port": 2}), 200)
+
     def test_a_stored_token_whose_empty_lists_mean_all_keeps_its_rights(self) -> None:
         def text(content: str) -> bytes:
             return bytes([len(content)]) + content.encode()

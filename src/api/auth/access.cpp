@@ -21,18 +21,22 @@ std::optional<std::string_view> first_header(const Request& request, std::string
     return std::nullopt;
 }
 
+constexpr std::string_view kSendToken =
+    "send \"Authorization: Bearer gv_...\"; the daemon wrote its first token to the token file in "
+    "its state folder. Libraries and commands read one from GRAPEVINE_TOKEN";
+constexpr std::string_view kReplaceToken =
+    "it was revoked or replaced, or is for another daemon: get a new one from 'grapevine token "
+    "create' on this daemon's host. Libraries and commands read it from GRAPEVINE_TOKEN";
+
 Problem unauthenticated(std::string detail, std::string_view error) {
     // RFC 6750, section 3: an error is named only when a token was given.
     std::string challenge = "Bearer realm=\"grapevine\"";
     if (!error.empty()) challenge += fmt::format(", error=\"{}\"", error);
-    return {
-        .kind = ProblemKind::unauthenticated,
-        .detail = std::move(detail),
-        .cure =
-            "send \"Authorization: Bearer gv_...\"; the daemon wrote its first token to the "
-            "token file in its state folder. Libraries and commands read one from GRAPEVINE_TOKEN",
-        .field = "authorization",
-        .headers = {{"www-authenticate", std::move(challenge)}}};
+    return {.kind = ProblemKind::unauthenticated,
+            .detail = std::move(detail),
+            .cure = std::string(error.empty() ? kSendToken : kReplaceToken),
+            .field = "authorization",
+            .headers = {{"www-authenticate", std::move(challenge)}}};
 }
 
 /// Callers over the Unix socket have no token, and an entry without a hash.

@@ -44,6 +44,13 @@ TEST(Access, a_wrong_token_is_told_so_as_rfc_6750_says) {
               "Bearer realm=\"grapevine\", error=\"invalid_token\"");
 }
 
+TEST(Access, an_unknown_token_is_cured_by_a_new_one_and_not_by_the_administrators) {
+    Bench bench;
+    const std::string body = bench.ask_as("gv_wrong", "GET", "/v1/info")->response->body;
+    EXPECT_TRUE(body.contains("grapevine token create")) << body;
+    EXPECT_FALSE(body.contains("state folder")) << body;
+}
+
 TEST(Access, a_missing_scope_is_named) {
     Bench bench;
     const std::string token = bench.tokens.make({Scope::read}, {"a"});

@@ -104,6 +104,12 @@ Outcome<void> WriteLimits::permit_record_key(std::string_view key) const {
     return permit_prefix(record_keys, key);
 }
 
+Outcome<void> WriteLimits::permit_conditions() const {
+    if (!record_keys) return {};
+    return refuse(Refusal::Code::forbidden, "this token may not report conditions of this host",
+                  "use the Unix socket, a token without limits, or one with --key-prefix '*'");
+}
+
 Outcome<void> WriteLimits::permit_topic(std::string_view topic) const {
     const auto fits = [topic](const std::string& pattern) { return topic_matches(pattern, topic); };
     if (!topics || std::ranges::any_of(*topics, fits)) return {};

@@ -29,6 +29,8 @@ struct WriteLimits {
     /// If a key is permitted, so are all keys that begin with it.
     [[nodiscard]] Outcome<void> permit_key(std::string_view key) const;
     [[nodiscard]] Outcome<void> permit_record_key(std::string_view key) const;
+    /// Conditions speak for the whole host, so they need the right to its whole record.
+    [[nodiscard]] Outcome<void> permit_conditions() const;
     [[nodiscard]] Outcome<void> permit_topic(std::string_view topic) const;
     /// To ask or to serve it.
     [[nodiscard]] Outcome<void> permit_query(std::string_view name) const;

@@ -137,6 +137,24 @@ TEST(WriteLimits, a_token_with_one_limit_writes_only_that_kind_and_each_has_a_sp
     }
 }
 
+TEST(WriteLimits, conditions_need_the_right_to_the_whole_record) {
+    Limited bench;
+    const auto report = [&] {
+        return bench.status("PUT", "conditions", R"({"reporter":"r","conditions":[]})");
+    };
+    using Case = std::pair<std::string, int>;
+    for (const auto& [limit, status] :
+         {Case(R"("services":["*"])", 403), Case(R"("keys":["web"])", 403),
+          Case(R"("topics":[">"])", 403), Case(R"("keys":["*"])", 204),
+          Case(R"("name":"unlimited")", 204)}) {
+        bench.token = field_of(
+            bench.ask("POST", "/v1/tokens", R"({"scopes":["publish"],)" + limit + "}"), "token");
+        EXPECT_EQ(report(), status) << limit;
+    }
+    // A stored token can have limits that leave the record open.
+    EXPECT_TRUE((WriteLimits{.services = Texts{"web"}, .keys = Texts{"web/"}}.permit_conditions()));
+}
+
 TEST(WriteLimits, the_lists_are_bounded) {
     for (const std::size_t more : {0U, 1U}) {
         for (const WriteLimits& limits :

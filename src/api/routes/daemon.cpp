@@ -264,6 +264,7 @@ void handle_dns_switch(Service& service, const CallPointer& call) {
 
 Outcome<void> take_condition_report(Service& service, const Call& call) {
     constexpr std::size_t kMax = control::kConditionTextBytesMax;
+    GV_TRY_VOID(call.caller.limits().permit_conditions());
     ConditionReport report = GV_TRY(decode<ConditionReport>(call.request.body));
     GV_TRY_VOID(check_size("reporter", report.reporter.size(), kMax));
     const std::string& overlay = call.path_value("overlay");
