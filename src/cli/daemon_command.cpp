@@ -52,8 +52,8 @@ Attempt<void> OverlayCommand::check_environment() const {
     if (!writes() || console.variable("GRAPEVINE_NAMESPACE").empty()) return {};
     return fail(ExitCode::usage,
                 "GRAPEVINE_NAMESPACE is set, but only overlays keep environments apart",
-                "replace it with GRAPEVINE_OVERLAY, as the changelog's upgrade step "
-                "\"Environments\" says");
+                "follow the changelog's upgrade step \"Environments\"; setting GRAPEVINE_OVERLAY "
+                "in its place is not enough");
 }
 
 }  // namespace grapevine::cli

@@ -26,6 +26,7 @@ TEST(Environments, a_command_that_writes_refuses_a_namespace_before_it_does_anyt
         {"service", "drain", "web"},
         {"containers"},
         {"render", "--once"},
+        {"render", "--check"},
     };
     FakeDaemon daemon;
     for (const Words& words : commands) {

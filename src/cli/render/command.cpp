@@ -66,8 +66,9 @@ struct Render : OverlayCommand {
     TextOption format{this, "--format FORMAT", "With FILE: how values are escaped; else text.",
                       Choices(render::kFormatNames.begin(), render::kFormatNames.end())};
 
-    /// A renderer reports to the overlay, and its handlers answer queries.
-    [[nodiscard]] bool writes() const override { return !is_printing() && !*is_check && !*is_dry; }
+    /// A renderer reports to the overlay, and its handlers answer queries. --check must refuse
+    /// what a start would.
+    [[nodiscard]] bool writes() const override { return !is_printing() && !*is_dry; }
     Attempt<void> run() override {
         GV_TRY_VOID(check_usage());
         if (is_printing()) return show({.config = GV_TRY(config_of_file())}, {});
