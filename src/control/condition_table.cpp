@@ -144,8 +144,8 @@ constexpr ConditionRule kConditionRules[] = {
      "who has enforced it",
      "put the line `operators` back, and reload"},
     {ConditionKind::overlay_ambiguous, "overlay_ambiguous", Severity::error, ConditionScope::daemon,
-     "DNS, xDS or Consul's API has several overlays to choose from; name one in the "
-     "configuration",
+     "DNS, xDS or Consul's API has no overlay: the daemon began with several, or its first was "
+     "removed",
      "name one in `dns.overlay`, `xds.overlay` or `consul.overlay`, and restart the daemon"},
     {ConditionKind::overlay_failed, "overlay_failed", Severity::error, ConditionScope::overlay,
      "the overlay could not be started; the text says why",

@@ -15,6 +15,8 @@ std::expected<Place, Code> place_in_zone(const Source& source, Subject subject,
     subject.suffix = subject.suffix.subspan(1);
     subject.overlay = to_text(subject.suffix.first(subject.suffix.size() - labels));
     auto services = source(subject.overlay);
+    if (!services && services.error().code == Refusal::Code::unavailable)
+        return std::unexpected(Code::server_failure);
     if (!services || (*services)->lookup().zone_label().empty())
         return std::unexpected(Code::no_such_name);
     const control::ServiceLookup& lookup = (*services)->lookup();

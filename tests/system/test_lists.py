@@ -166,6 +166,42 @@ def test_dns_with_two_overlays_of_which_none_was_the_only_one_is_reported_as_amb
                    lambda: ("it has the condition overlay_ambiguous", one.conditions()))
 
 
+def test_dns_and_consul_do_not_fall_to_an_added_overlay_when_the_first_is_removed():
+    with Overlay() as overlay:
+        one = agent_with_files("one", overlay.folder / "one", *DNS_AND_CONSUL)
+        overlay.callback(end, one)
+        one.start()
+
+        def create(name, port):
+            one.ok("overlay", "create", name, "--bind", "127.0.0.1:0",
+                   "--operator-key", overlay.operator_key)
+            one.register("db", port, "-o", name)
+
+        def remove(name):
+            assert one.ask("DELETE", f"/v1/overlays/{name}").status == 204
+
+        def ports(name):
+            return dig(one, "+short", f"{name}.grapevine.internal", "SRV").split()[2:3]
+
+        create("prod", 1)
+        create("staging", 2)
+        remove("prod")
+        for step in (one.restart, lambda: create("prod", 3)):
+            becomes(lambda: ports("db.service.staging"), ["2"], "a name with an overlay works")
+            for name in ("db.service", "db.service.fra", "db.service.prod"):
+                becomes(lambda name=name: "SERVFAIL" in dig(one, f"{name}.grapevine.internal"),
+                        True, f"{name} fails")
+            answer = Request(one, "health/service/db").answer()
+            assert answer.status == 503 and b"consul.overlay" in answer.body, answer.body
+            eventually(lambda: "dns.overlay" in one.run("status", "--json", "-o", "staging")[1])
+            step()
+        becomes(lambda: ports("db.service"), ["3"], "the first overlay is served again")
+        remove("prod")
+        remove("staging")
+        create("other", 4)
+        becomes(lambda: ports("db.service"), ["4"], "an overlay that replaces all is served")
+
+
 def test_a_host_that_has_left_refuses_reads():
     with Overlay() as overlay:
         one, two = overlay.add("one"), overlay.add("two", *DNS_AND_CONSUL)

@@ -78,11 +78,19 @@ void DefaultOverlay::follow(const std::set<std::string>& overlays) {
 }
 
 Outcome<std::string> DefaultOverlay::name(std::string_view table) const {
-    if (overlays_.size() == 1) return overlays_.begin()->first;
     if (overlays_.contains(first_.name)) return first_.name;
+    if (overlays_.size() == 1 && !first_.added.contains(overlays_.begin()->first))
+        return overlays_.begin()->first;
     if (overlays_.size() == 0) {
         return refuse(Refusal::Code::unavailable, "no overlay is running",
                       "wait until the daemon has started, or join an overlay");
+    }
+    if (!first_.name.empty()) {
+        return refuse(
+            Refusal::Code::unavailable,
+            fmt::format("this daemon no longer has its first overlay, '{}'", first_.name),
+            fmt::format("join it again, or name another in {}.overlay and restart the daemon",
+                        table));
     }
     return refuse(Refusal::Code::unavailable, "this daemon has several overlays",
                   fmt::format("name one in {}.overlay, and restart the daemon", table));

@@ -27,8 +27,8 @@ struct FirstOverlay {
     [[nodiscard]] std::optional<std::string> of_files() const;
 };
 
-/// The overlay of DNS, Consul's API and service files that name none. The choice is stored, so it
-/// stays when further overlays are created and the daemon is restarted.
+/// The overlay of DNS, xDS, Consul's API and service files that name none. The choice is stored, so
+/// it stays when further overlays are created and the daemon is restarted.
 class DefaultOverlay {
 public:
     /// Both outlive it. Reads the stored choice.

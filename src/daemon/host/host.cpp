@@ -256,7 +256,7 @@ std::vector<control::Condition> Host::find_conditions() const {
     }
     std::ranges::move(file_conditions(service_file_problems()), std::back_inserter(found));
     const auto add_if_ambiguous = [&](const char* table, const auto& listener) {
-        if (listener.bind.empty() || overlays_.size() < 2) return;
+        if (listener.bind.empty() || overlays_.size() == 0) return;
         if (const auto name = served_overlay(table, listener.overlay); !name) {
             found.push_back({control::ConditionKind::overlay_ambiguous,
                              {.item = table},

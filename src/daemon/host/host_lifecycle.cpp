@@ -404,8 +404,9 @@ void Host::remove_overlay(const std::string& name, control::Reply<void> reply) {
             definitions_.restore(name, stored);
             return removed(std::unexpected(gone.error()));
         }
-        launcher_.remove(name, [removed](const Outcome<void>& erased) {
+        launcher_.remove(name, [this, removed](const Outcome<void>& erased) {
             if (!erased) return removed(std::unexpected(erased.error()));
+            select_services();
             removed(control::OverlayView());
         });
     });

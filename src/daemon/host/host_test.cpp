@@ -119,6 +119,23 @@ TEST_F(HostTest, a_successor_of_the_same_name_outlives_the_farewell_of_its_prede
     EXPECT_NE(show("a").id, before) << "it inherits nothing";
 }
 
+TEST_F(HostTest, listeners_get_an_added_overlay_only_if_they_name_it) {
+    const auto remove = [&](const std::string& name) {
+        ASSERT_TRUE(wait<void>([&](auto reply) { host_.remove_overlay(name, reply); }));
+    };
+    create("prod");
+    create("staging");
+    remove("prod");
+    const auto served = host_.served_overlay("dns", "");
+    ASSERT_FALSE(served) << *served;
+    EXPECT_EQ(served.error().code, Refusal::Code::unavailable);
+    EXPECT_TRUE(served.error().cure.contains("dns.overlay"));
+    EXPECT_EQ(host_.served_overlay("dns", "staging").value(), "staging");
+    remove("staging");
+    create("staging");
+    EXPECT_EQ(host_.served_overlay("dns", "").value(), "staging") << "it has joined alone";
+}
+
 TEST_F(HostTest, an_overlay_that_could_not_be_opened_is_tried_again_at_a_reload) {
     const std::string port = create("other").bind;
     Config config = config_in(folder_.path());
