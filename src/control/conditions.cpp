@@ -5,6 +5,29 @@
 #include <utility>
 
 namespace grapevine::control {
+namespace {
+
+/// The refusal of a file can quote any part of it, such as a key in the wrong place.
+void withhold_quotes(Condition& condition) {
+    if (condition.kind == ConditionKind::reload_failed) {
+        condition.text = "the last reload was refused";
+    } else if (condition.kind == ConditionKind::service_file_failing) {
+        condition.text = "the file is left out, or keeps its previous definition";
+    } else if (condition.kind == ConditionKind::render_file_failing) {
+        condition.text = "the renderer cannot use the file";
+    } else {
+        return;
+    }
+    condition.cure = "run 'grapevine info' on that host to see the cause and its cure";
+}
+
+bool concerns(const Condition& condition, const std::string& overlay) {
+    if (rule_of(condition.kind).scope != ConditionScope::daemon)
+        return condition.overlay == overlay;
+    return condition.only_in.empty() || std::ranges::count(condition.only_in, overlay) > 0;
+}
+
+}  // namespace
 
 const ConditionRule& rule_of(ConditionKind kind) {
     assert(kind < ConditionKind::unknown);
@@ -40,10 +63,12 @@ std::vector<Condition> conditions_of_overlay(const std::vector<Condition>& all,
                                              const std::string& overlay) {
     std::vector<Condition> found;
     for (const Condition& condition : all) {
-        const ConditionRule& rule = rule_of(condition.kind);
-        if (rule.audience == ConditionAudience::nobody) continue;
-        if (rule.scope == ConditionScope::daemon || condition.overlay == overlay)
-            found.emplace_back(condition).overlay.clear();
+        if (condition.audience() == ConditionAudience::nobody || !concerns(condition, overlay))
+            continue;
+        Condition& own = found.emplace_back(condition);
+        own.overlay.clear();
+        own.only_in.clear();
+        withhold_quotes(own);
     }
     return found;
 }

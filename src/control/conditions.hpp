@@ -141,10 +141,13 @@ struct Condition {
     std::string text;
     std::string cure;
     std::int64_t since_ms = 0;  ///< Civil time.
+    /// For a condition of the daemon that concerns only these overlays. Empty: all.
+    std::vector<std::string> only_in;
     friend bool operator==(const Condition&, const Condition&) = default;
 };
 
 /// Those of a daemon's conditions that are problems of this overlay, without the overlay's name.
+/// Other hosts get these, so a text that can quote a refused file is replaced.
 [[nodiscard]] std::vector<Condition> conditions_of_overlay(const std::vector<Condition>& all,
                                                            const std::string& overlay);
 

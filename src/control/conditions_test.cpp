@@ -32,7 +32,9 @@ This page is generated from `src/control/condition_table.cpp`.
 
 ## The daemon
 
-These concern all overlays of the daemon.
+These concern all overlays of the daemon, except that a bad service file concerns only [its own](service.md#overlays-of-a-file).
+The refusal of a file can quote it. So for `reload_failed`, `service_file_failing` and `render_file_failing`, `status` and `history`
+name only the host and the file, and other hosts learn no more. `grapevine info` on that host has the whole text.
 
 {}
 ## One overlay
@@ -74,6 +76,25 @@ TEST(Conditions, an_overlay_has_its_own_and_those_of_the_daemon_whatever_their_s
         of_daemon, {ConditionKind::service_damaged, {.item = "a/b"}, "", ""}};
     EXPECT_EQ(conditions_of_overlay(all, "demo"), expected);
     EXPECT_EQ(all[1].full_subject(), "demo/a/b");
+}
+
+TEST(Conditions, one_of_the_daemon_can_be_limited_to_some_overlays) {
+    Condition limited(ConditionKind::service_file_failing, {.item = "db.toml"}, "", "");
+    limited.only_in = {"prod"};
+    EXPECT_EQ(conditions_of_overlay({limited}, "prod").size(), 1U);
+    EXPECT_TRUE(conditions_of_overlay({limited}, "staging").empty());
+}
+
+TEST(Conditions, an_overlay_gets_no_quote_from_a_refused_file) {
+    for (const ConditionKind kind :
+         {ConditionKind::reload_failed, ConditionKind::service_file_failing,
+          ConditionKind::render_file_failing}) {
+        const Condition whole(kind, {"demo", "a.toml"}, "'SECRET' has no port", "write SECRET:1");
+        const Condition shown = conditions_of_overlay({whole}, "demo").at(0);
+        EXPECT_FALSE((shown.text + shown.cure).contains("SECRET")) << shown.name;
+        EXPECT_TRUE(shown.cure.contains("grapevine info"));
+        EXPECT_EQ(shown.subject, "a.toml");
+    }
 }
 
 }  // namespace

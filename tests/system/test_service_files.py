@@ -320,6 +320,40 @@ class Overlays(HostTest):
         self.create("demo")
         self.expect_apart("staging")
 
+    def test_other_hosts_get_no_quote_of_a_refused_file_and_only_their_overlays_files(self):
+        self.start()
+        self.create("staging")
+        seed = self.agent.view("staging")["bind"]
+        other = self.enterContext(Agent("--overlay", "staging", "--key", KEY, "--seed", seed,
+                                        "--bind", "127.0.0.1:0", "--name", "other",
+                                        overlay="staging"))
+        self.write("of-demo.toml", service("a", 'overlays = ["demo"]\nSEKRET = 1'))
+        self.write("of-staging.toml", service("b", 'overlays = ["staging"]\nSEKRET = 1'))
+        self.assertEqual(self.reload(FAILED).count("SEKRET"), 2)
+        self.configure(OVERLAY + 'seeds = ["1:SEKRET"]\n')
+        self.assertIn("SEKRET", self.reload(FAILED))
+        self.assertIn("SEKRET", self.conditions("reload_failed")[None])
+
+        def status(agent):
+            return agent.ask_overlay("GET", "/status").text
+
+        eventually(lambda: "reload_failed" in status(other) and "of-staging" in status(other))
+        said = status(other) + other.ask_overlay("GET", "/history").text
+        self.assertIn("grapevine info", said)
+        self.assertNotIn("SEKRET", said)
+        self.assertNotIn("of-demo", said)
+        eventually(lambda: "of-demo" in status(self.agent))
+
+    def test_two_tables_with_dns_are_refused_until_its_overlay_is_named(self):
+        dns = '[dns]\nbind = "127.0.0.1:0"\n'
+        self.configure(OVERLAY + dns)
+        self.start()
+        self.configure(OVERLAY + self.STAGING + dns)
+        self.assertIn("dns.overlay", self.reload(FAILED))
+        self.configure(OVERLAY + self.STAGING + dns + 'overlay = "demo"\n')
+        self.reload(OK)
+        self.assertEqual(self.ports("staging"), {})
+
     def start_release(self):
         self.agent.program = released_program()
         self.start()

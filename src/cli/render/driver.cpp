@@ -30,8 +30,8 @@ Outcome<void> RenderDriver::open_renderer() {
     options_.bad_files.clear();
     // A command that ends by itself reports them as its failure.
     if (!options_.is_once) {
-        for (const auto& [path, why] : files_.problems)
-            options_.bad_files.emplace(std::filesystem::path(path).filename(), why);
+        for (const auto& problem : files_.problems)
+            options_.bad_files.emplace(std::filesystem::path(problem.path).filename(), problem.why);
     }
     renderer_ = GV_TRY(render::Renderer::open(system_, files_.config, options_));
     return {};

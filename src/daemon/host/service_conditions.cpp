@@ -76,7 +76,8 @@ std::vector<FileProblem> find_unregistered(const std::vector<ServiceFile>& files
              {.message = fmt::format("{}: the other services of this host left no room for it in "
                                      "overlay '{}'",
                                      file.path, overlay),
-              .cure = "remove some with 'grapevine service deregister ID'"}});
+              .cure = "remove some with 'grapevine service deregister ID'"},
+             {overlay}});
     }
     return problems;
 }
@@ -89,11 +90,12 @@ std::string with_reload(const std::string& cure) {
 std::vector<control::Condition> file_conditions(const std::vector<FileProblem>& problems) {
     std::vector<control::Condition> found;
     found.reserve(problems.size());
-    for (const auto& [path, why] : problems) {
+    for (const auto& [path, why, overlays] : problems) {
         found.push_back({control::ConditionKind::service_file_failing,
                          {.item = std::filesystem::path(path).filename()},
                          why.message,
                          with_reload(why.cure)});
+        found.back().only_in = overlays;
     }
     return within_limit(std::move(found));
 }

@@ -12,6 +12,7 @@ namespace grapevine::daemon {
 struct FileProblem {
     std::string path;
     Refusal why;
+    std::vector<std::string> overlays{};  ///< Those that it concerns. Empty: all.
 };
 
 [[nodiscard]] std::vector<Refusal> refusals_of(const std::vector<FileProblem>& problems);

@@ -16,10 +16,12 @@
 #include "api/consul/registration.hpp"
 #include "api/json/decode.hpp"
 #include "base/json.hpp"
+#include "base/nearest.hpp"
 #include "base/text.hpp"
 #include "base/text/encoding.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
+#include "daemon/settings/overlay_spec.hpp"
 #include "service/publication.hpp"
 #include "toml/parse.hpp"
 
@@ -37,8 +39,21 @@ std::unexpected<Refusal> refuse_file(std::string_view path, const std::string& f
                   std::move(cure));
 }
 
+Outcome<void> check_not_misspelt_overlays(std::string_view key, std::string_view path) {
+    constexpr std::string_view kKnown[] = {"overlays"};
+    if (key == kKnown[0] || !nearest_name(key, kKnown)) return {};
+    return refuse_file(path, printable(key), "unknown key", nearest_cure(key, kKnown));
+}
+
+std::unexpected<Refusal> refuse_no_overlays(std::string_view path) {
+    return refuse_file(path, "overlays", "is empty",
+                       "name an overlay; to publish the file nowhere, add .disabled to its name");
+}
+
 /// The overlays that the file names; the key goes, because the rest is a service as in the API.
 Outcome<std::vector<std::string>> take_overlays(toml::table& root, std::string_view path) {
+    for (const auto& [key, unused] : root)
+        GV_TRY_VOID(check_not_misspelt_overlays(key.str(), path));
     std::vector<std::string> overlays;
     const auto* const named = root.get("overlays");
     if (named == nullptr) return overlays;
@@ -50,6 +65,7 @@ Outcome<std::vector<std::string>> take_overlays(toml::table& root, std::string_v
         return refuse_file(path, "overlays", "is not a list of names",
                            "write overlays = [\"prod\"]");
     }
+    if (list->empty()) return refuse_no_overlays(path);
     for (const toml::node& name : *list) overlays.push_back(*name.value<std::string>());
     root.erase("overlays");
     return overlays;
@@ -292,6 +308,10 @@ Outcome<ServiceFile> parse_toml_file(std::string_view text, std::string_view pat
             refusal.cure.starts_with("did you mean") && refusal.cure.ends_with("_ms?");
         if (is_guess && !refusal.field.ends_with("ms"))
             refusal.cure.erase(refusal.cure.size() - 4, 3);
+        const bool lists_top_keys = refusal.message == "unknown key" &&
+                                    root.contains(refusal.field) &&
+                                    refusal.cure.starts_with("known are");
+        if (lists_top_keys) refusal.cure += ", overlays";
         return refuse_file(path, refusal.field, refusal.message, refusal.cure);
     }
     file.specs.push_back(*std::move(decoded));
@@ -305,13 +325,16 @@ std::optional<std::ptrdiff_t> line_of_json_error(std::string_view text) {
     return std::ranges::count(text.substr(0, taken), '\n') + 1;
 }
 
-/// The overlays of a file that has this key, which goes, because Consul's format lacks it.
+/// The overlays that the file names; the key goes, because Consul's format lacks it.
 Outcome<std::vector<std::string>> take_overlays(json::object& root, std::string_view path) {
+    for (const auto& [key, unused] : root) GV_TRY_VOID(check_not_misspelt_overlays(key, path));
+    if (!root.contains("overlays")) return {};
     const json::array* const list = root.at("overlays").if_array();
     if (list == nullptr || !std::ranges::all_of(*list, &json::value::is_string)) {
         return refuse_file(path, "overlays", "is not a list of names",
                            R"(write "overlays": ["prod"])");
     }
+    if (list->empty()) return refuse_no_overlays(path);
     std::vector<std::string> overlays;
     for (const json::value& name : *list) overlays.emplace_back(name.get_string());
     root.erase("overlays");
@@ -326,10 +349,9 @@ Outcome<ServiceFile> parse_consul_file(std::string_view text, std::string_view p
             "look for a missing or extra comma, quote or bracket; JSON has no comments");
     ServiceFile file{std::string(path), {}, {}};
     std::string definitions(text);
-    if (json::value root = json_or_null(text);
-        root.is_object() && root.get_object().contains("overlays")) {
+    if (json::value root = json_or_null(text); root.is_object()) {
         file.overlays = GV_TRY(take_overlays(root.get_object(), path));
-        definitions = json::serialize(root);
+        if (!file.overlays.empty()) definitions = json::serialize(root);
     }
     auto specs = api::consul::read_definitions(definitions);
     if (!specs)
@@ -348,6 +370,43 @@ Outcome<ServiceFile> parse_consul_file(std::string_view text, std::string_view p
         file.specs.push_back(*std::move(spec));
     }
     return file;
+}
+
+/// For a file that is refused, and whose refusal is reported. Nothing: they cannot be read.
+std::optional<std::vector<std::string>> overlays_named_in(const std::string& path) {
+    const std::string bytes = read_drop_in_file(path, kFileBytesMax).value_or("");
+    if (bytes.empty()) return std::nullopt;
+    const auto take = [&](auto& root) -> std::optional<std::vector<std::string>> {
+        const auto named = take_overlays(root, path);
+        if (!named) return std::nullopt;
+        return *named;
+    };
+    const std::string_view text = without_byte_order_mark(bytes);
+    if (has_ending(path, ".json")) {
+        json::value root = json_or_null(text);
+        return root.is_object() ? take(root.get_object()) : std::nullopt;
+    }
+    auto root = parse_toml(text, path);
+    return root ? take(*root) : std::nullopt;
+}
+
+/// Those of `overlays` that a file is meant for, or that its definition in use is for.
+std::vector<std::string> overlays_concerned(const std::string& path, const ServiceFiles& read,
+                                            const std::vector<ServiceFile>& used,
+                                            const std::set<std::string>& overlays,
+                                            const std::optional<std::string>& first) {
+    std::set<std::string> meant;
+    const auto add = [&](const std::vector<std::string>& named) {
+        meant.insert(named.begin(), named.end());
+        if (named.empty() && first) meant.insert(*first);
+    };
+    for (const std::vector<ServiceFile>* const files : {&read.files, &used}) {
+        const auto file = std::ranges::find(*files, path, &ServiceFile::path);
+        if (file != files->end()) add(file->overlays);
+    }
+    if (read.named_by_bad_files.contains(path)) add(read.named_by_bad_files.at(path));
+    std::erase_if(meant, [&](const std::string& name) { return !overlays.contains(name); });
+    return {meant.begin(), meant.end()};
 }
 
 FileProblem unread_file(const std::string& path) {
@@ -392,6 +451,7 @@ ServiceFiles read_service_files(const std::string& folder) {
             read.files.push_back(*std::move(file));
         } else {
             read.problems.push_back({path, file.error()});
+            if (const auto named = overlays_named_in(path)) read.named_by_bad_files[path] = *named;
         }
     };
     // These first, so that a file of Consul that was left beside its successor does not take the
@@ -439,7 +499,9 @@ ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::
         const auto used = fitting.by_path().find(path);
         if (used != fitting.by_path().end() && std::ranges::count(files, used->second) == 0)
             why.message += " (its previous definition stays)";
-        selected.problems.push_back({path, std::move(why)});
+        selected.problems.push_back(
+            {path, std::move(why),
+             overlays_concerned(path, read, selected.files, overlays, first)});
     }
     return selected;
 }

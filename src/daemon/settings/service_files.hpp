@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -27,6 +28,8 @@ struct ServiceFiles {
     std::vector<ServiceFile> files;
     std::vector<FileProblem> problems;
     bool is_listed = true;  ///< False: the folder could not be read.
+    /// By path, what files with a problem have in `overlays`, if that much of them can be read.
+    std::map<std::string, std::vector<std::string>> named_by_bad_files{};
 };
 
 /// Reads all files of `folder` that end in .toml or .json, each by itself; a folder that does not
@@ -46,6 +49,9 @@ Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view 
 /// names an unknown overlay has a problem, and keeps the definition that it has in `previous`. Of
 /// two files that conflict, the one in `previous` stays. Without a previous definition, a file with
 /// an unknown overlay is used for its other overlays.
+///
+/// A problem concerns the overlays of the file and of its previous definition, or all if the daemon
+/// has none of these.
 ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::string>& overlays,
                                   const std::optional<std::string>& first,
                                   const std::vector<ServiceFile>& previous);

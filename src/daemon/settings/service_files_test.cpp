@@ -85,6 +85,46 @@ TEST_F(ServiceFolder, a_file_of_consul_can_name_its_overlays) {
     EXPECT_TRUE(refusals.at(0).message.ends_with("c.json: overlays: is not a list of names"));
 }
 
+TEST_F(ServiceFolder, an_empty_or_misspelt_list_of_overlays_is_refused) {
+    write("a.json", R"({"overlays": [], "Name": "a"})");
+    write("b.toml", "name = 'b'\noverlays = []");
+    write("c.json", R"({"overlay": "test", "service": {"name": "c"}})");
+    write("d.toml", "name = 'd'\noverlay = 'test'");
+    write("e.toml", "name = 'e'\nenvironment = 'test'");
+    EXPECT_TRUE(read().empty());
+    ASSERT_EQ(refusals.size(), 5U);
+    EXPECT_TRUE(refusals[0].message.ends_with("overlays: is empty"));
+    EXPECT_TRUE(refusals[1].message.ends_with("overlays: is empty"));
+    EXPECT_EQ(refusals[2].cure, "did you mean overlays?");
+    EXPECT_EQ(refusals[3].cure, "did you mean overlays?");
+    EXPECT_TRUE(refusals[4].cure.ends_with(", overlays")) << refusals[4].cure;
+}
+
+TEST_F(ServiceFolder, a_problem_concerns_the_overlays_of_its_file) {
+    using Names = std::vector<std::string>;
+    const auto concerned = [&] {
+        return select_service_files(read_service_files(folder.path()), overlays, first, used)
+            .problems.at(0)
+            .overlays;
+    };
+    write("a.toml", "name = 'a'\nprt = 1\noverlays = ['test']");
+    EXPECT_EQ(concerned(), Names{"test"});
+    write("a.toml", "name = 'a'\nprt = 1");
+    EXPECT_EQ(concerned(), Names{"prod"});
+    write("a.toml", "name = 'a'\noverlays = ['test', 'gone']");
+    EXPECT_EQ(concerned(), Names{"test"});
+    write("a.toml", "name = 'a'\noverlays = ['gone']");
+    EXPECT_EQ(concerned(), Names()) << "or no status would show it";
+    write("a.toml", "[");
+    EXPECT_EQ(concerned(), Names());
+    write("a.toml", "name = 'a'\noverlays = ['test']");
+    read();
+    write("a.toml", "[");
+    EXPECT_EQ(concerned(), Names{"test"}) << "as its previous definition";
+    write("0.json", R"({"overlays": ["prod"], "service": {"nane": "b"}})");
+    EXPECT_EQ(concerned(), Names{"prod"});
+}
+
 TEST_F(ServiceFolder, are_read_as_editors_save_them) {
     write("a.toml", "\xef\xbb\xbfname = \"a\"\r\nport = 1\r\n");
     write("b.toml", "name = \"b\"");
