@@ -32,9 +32,11 @@ This page is generated from `src/control/condition_table.cpp`.
 
 ## The daemon
 
-These concern all overlays of the daemon, except that a bad service file concerns only [its own](service.md#overlays-of-a-file).
-The refusal of a file can quote it. So for `reload_failed`, `service_file_failing` and `render_file_failing`, `status` and `history`
-name only the host and the file, and other hosts learn no more. `grapevine info` on that host has the whole text.
+These concern all overlays of the daemon, except that a bad service file concerns only
+[its own](service.md#overlays-of-a-file). The refusal of a file can quote it. So for
+`reload_failed`, `service_file_failing` and `render_file_failing`, `status` and `history` name only
+the host and the file, and other hosts learn no more. `grapevine info` on that host has the whole
+text.
 
 {}
 ## One overlay
