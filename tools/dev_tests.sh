@@ -10,9 +10,9 @@ CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan
 # stands before its tests, and `install` before the steps that link build/release again.
 RELEASE_STEPS=(layers format workflows build unit web system scenarios released upgrades site
     calls consul-clients grpc-clients frameworks benchmarks libraries mono sanitizers fuzz asan
-    setup provisioning platforms install other-builds unit-gcc tsan arm bare-builds bare
-    deploys containers pipeline pipeline-hosts endurance kubernetes alerts
-    seeds determinism year mutations lint asan-simulated year-admission)
+    lint mutations setup provisioning platforms install other-builds unit-gcc tsan arm
+    bare-builds bare deploys containers pipeline pipeline-hosts endurance kubernetes alerts
+    seeds determinism year asan-simulated year-admission)
 # A release leaves these out: `libraries` contains the first two, and `seeds` the others.
 CONTAINED_STEPS=(clients lint-libraries simulated heavy)
 # These mostly wait for hosts and other products. They begin after the system tests, which fill the
