@@ -85,6 +85,10 @@ class OnRecordedState:
         cls.addClassCleanup(folder.cleanup)
         agent = surface.opened(cls.release, pathlib.Path(folder.name))
         cls.addClassCleanup(end, agent)
+        if cls.release.name == "3e04c9e":
+            # 0.2.0 did not store the services of files, so only the upgrade step keeps this one.
+            with (agent.folder / "services.d/plain.toml").open("a") as file:
+                file.write('overlays = ["main", "kept"]\n')
         recorded_at = cls.expected["lease"]["expires_at_ms"] // 1000 - 366 * 24 * clocks.HOUR
         clock = clocks.Clock(clocks.build_library(agent.folder), agent.folder / "clock")
         clock.shift_seconds = recorded_at + 600 - int(time.time())

@@ -243,12 +243,12 @@ class Services(Base):
             self.assertEqual(self.get("catalog/datacenters"), ["first"])
         self.register("web", status=403)
         self.register("web", token=self.one.token)
-        waiting = self.block("kv/a?dc=first")
+        waiting = self.block("health/service/web?dc=first")
         becomes(self.waiting, 1)
         self.one.ask("DELETE", "/v1/overlays/first")
         self.assertIn(waiting.answer().status, (500, 503))
-        self.get("kv/a?dc=first", status=500)
-        self.assertEqual(self.get("catalog/datacenters"), ["second"])
+        for path in ("catalog/services", "catalog/services?dc=first", "catalog/datacenters"):
+            self.get(path, status=503)
 
 
 class Blocking(Base):

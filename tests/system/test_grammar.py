@@ -90,14 +90,14 @@ class WithDaemon(unittest.TestCase):
 
     def test_a_token_has_its_rights_until_it_is_revoked(self) -> None:
         code, token, err = self.daemon.run("token", "create", "--scope", "read", "monitor",
-                                           "-o", "demo", "--service", "web*")
+                                           "-o", "demo")
         self.assertEqual(code, OK, err)
         access = ("--url", self.daemon.url, "--token", token.strip(), "-o", "demo")
         self.assertEqual(run("members", *access)[0], OK)
         self.assertEqual(run("publish", "a", "b", *access)[0], FAILED)
         token_id = err.split()[-1]
         self.assertRegex(self.daemon.run("token", "list")[1],
-                         rf"{token_id} +monitor +read +demo +web\*")
+                         rf"{token_id} +monitor +read +demo ")
         self.assertEqual(self.daemon.run("token", "revoke", token_id)[0], OK)
         self.assertEqual(run("members", *access)[0], FAILED)
         self.assertEqual(self.daemon.run("token", "revoke", token_id)[0], NOT_FOUND)

@@ -318,6 +318,7 @@ class Overlays(HostTest):
         self.assertEqual(self.ports("staging"), {})
         self.expect_refused()
         self.create("demo")
+        eventually(lambda: not self.conditions("service_file_failing"))
         self.expect_apart("staging")
 
     def test_other_hosts_get_no_quote_of_a_refused_file_and_only_their_overlays_files(self):
