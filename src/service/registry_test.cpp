@@ -46,8 +46,8 @@ struct RegistryTest : ::testing::Test {
         storing.clear();
         ServiceStore::Buckets buckets;
         for (const auto& [key, value] : disk) buckets.instances.push_back({key, value});
-        registry = std::make_unique<Registry>(moment, "demo", store,
-                                              store.load(moment, std::move(buckets)), 1);
+        registry =
+            std::make_unique<Registry>(moment, "demo", store, store.load(moment, buckets), 1);
         registry->start(moment.now, self.member(), /*has_seeds=*/false);
         drain();
     }
