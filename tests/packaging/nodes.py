@@ -13,7 +13,9 @@ from typing import Any
 
 import yaml  # type: ignore[import]
 
+from harness.claims import tell
 from harness.networks import Namespace
+from harness.waiting import eventually
 
 Manifest = dict[str, Any]
 
@@ -21,6 +23,21 @@ Manifest = dict[str, Any]
 def read_manifest(file: Path, kind: str) -> Manifest:
     """The first one of this kind."""
     return next(one for one in yaml.safe_load_all(file.read_text()) if one["kind"] == kind)
+
+
+def remove_pods(podman: Callable[..., str], which: str) -> None:
+    """`which` is a name, or --all."""
+    def are_removed() -> bool:
+        # Podman unmounts a stopped container in the background, and can fail until then.
+        try:
+            podman("pod", "rm", "--force", "--ignore", which)
+        except SystemExit as failure:
+            tell(str(failure))
+            return False
+        return True
+
+    podman("pod", "stop", which)
+    eventually(are_removed, "the pods are removed")
 
 
 def _resolve_variables(container: Manifest, sources: dict[str, str]) -> None:
@@ -108,8 +125,7 @@ class Node:
         self.podman("kube", "play", "--quiet", *flags, file)
 
     def delete(self, pod: str) -> None:
-        self.podman("pod", "stop", pod)
-        self.podman("pod", "rm", pod)
+        remove_pods(self.podman, pod)
 
     def shell(self, container: str, script: str, *flags: str) -> str:
         """What it prints, also if it fails."""

@@ -21,7 +21,7 @@ from harness.claims import check, tell
 from harness.daemons import BINARY
 from harness.networks import Namespace, Network
 from harness.waiting import becomes, eventually
-from nodes import Node, read_manifest
+from nodes import Node, read_manifest, remove_pods
 from package import output_of
 
 pytestmark = pytest.mark.timeout(1200)
@@ -54,18 +54,8 @@ def engine(host: Namespace, hosts_file: str = "") -> Iterator[Callable[..., str]
                              f"--tmpdir={work}/tmp", f"--network-config-dir={work}/net",
                              "--storage-driver=vfs", *words, CONTAINERS_CONF=f"{work}/engine.conf")
 
-        def are_pods_removed() -> bool:
-            """Podman unmounts a stopped container in the background, and can fail until then."""
-            try:
-                podman("pod", "rm", "--all", "--force")
-            except SystemExit as failure:
-                tell(str(failure))
-                return False
-            return True
-
         stack.callback(podman, "rm", "--all", "--force")
-        stack.callback(lambda: eventually(are_pods_removed, "the pods are removed"))
-        stack.callback(podman, "pod", "stop", "--all")
+        stack.callback(remove_pods, podman, "--all")
         yield podman
 
 
