@@ -398,7 +398,7 @@ def test_an_emitter_refuses_what_it_cannot_send(folder):
         const {{ throws }} = require("node:assert");
         const {{ Emitter }} = require("grapevine-client/socket.io-emitter");
         throws(() => new Emitter(), /needs the option name/);
-        throws(() => new Emitter({{ name: "a.b" }}), /use 1 to 80/);
+        throws(() => new Emitter({{ name: "a.b.c" }}), /use 1 to 102/);
         throws(() => new Emitter({{ name: "a", key: "b" }}), /no option 'key'/);
         const emitter = new Emitter({{ name: "a", state: "nowhere" }});
         throws(() => emitter.emit("disconnect"), /reserved/);
