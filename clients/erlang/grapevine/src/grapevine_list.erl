@@ -15,7 +15,7 @@
 %% The atomic has the time until which the instance is avoided after a failure.
 -type choice() :: #{key := binary(), weight := pos_integer(), until := atomics:atomics_ref()}.
 -type list_row() :: #{choices := [choice()], stream := stream() | none, atom() => term()}.
--type stream() :: {atomics:atomics_ref(), StaleAfterMs :: pos_integer()}.
+-type stream() :: {atomics:atomics_ref(), StaleAfterMs :: non_neg_integer()}.
 
 -define(HEARD_AT, 1).
 -define(HAS_ENDED, 2).
