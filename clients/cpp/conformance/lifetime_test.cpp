@@ -236,9 +236,10 @@ void only_a_sound_saved_list_is_used() {
     std::atomic<int> reports = 0;
     const auto is_used = [&](const std::string& content) {
         std::ofstream(file) << content;
-        Client client({.state = group.state(0), .on_error = [&](const std::string& text) {
-                           reports += text.starts_with("cannot use saved lists");
-                       }});
+        const auto count = [&](const std::string& text) {
+            reports += text.starts_with("cannot use saved lists");
+        };
+        Client client({.overlay = "test", .state = group.state(0), .on_error = count});
         return client.lookup("saved").wait(1, 0s);
     };
     const auto padded = [&](std::size_t size) {
