@@ -161,7 +161,7 @@ class TestPort80BeforeTheDaemonRuns:
         world.kill("a", "TERM")
         program = start(world, library / "adapter-requests")
         program.write(json.dumps({"do": "send", "url": "http://web:80/"}))
-        expect(lambda: "cannot read the status" in program.errors(), True)
+        expect(lambda: "(trying again)" in program.errors(), True)
         world.start("a")
         assert json.loads(program.read()) == OK
 
