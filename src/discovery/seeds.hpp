@@ -62,7 +62,8 @@ public:
     /// Adds seeds that a program has listed, and removes those of its last list that are not among
     /// them. A seed that was also given in another way stays.
     void replace_listed(Instant now, const std::vector<std::string>& seeds);
-    /// The answer to `Resolve`; empty if the name was not found. Then the old addresses are kept.
+    /// The answer to `Resolve`; empty if there is no such name. Then the old addresses are kept.
+    /// The driver does not report a lookup that failed in another way, such as by a timeout.
     void resolved(Instant now, const std::string& name, const std::vector<Endpoint>& endpoints);
 
     enum class Company : std::uint8_t { none, some };
@@ -82,7 +83,7 @@ public:
         std::string name;
         std::vector<Endpoint> endpoints;
         Finding finding;
-        bool is_unresolved = false;  ///< The last lookup has failed, so `endpoints` are older.
+        bool is_unresolved = false;  ///< The name does not exist now, so `endpoints` are older.
     };
     /// An answer counts until the seed is added again or this member is alone again.
     [[nodiscard]] std::vector<Report> reports(Instant now) const;

@@ -249,7 +249,7 @@ void OverlayWatch::add_never_joined(Instant now, const Overlay& overlay, const E
     if (has_joined_ || overlay.seeds().names().empty()) return;
     has_joined_ = !may_miss_seeds(now, overlay, bound);
     // A headless Service has no name until it has a pod, so an unknown name lists no other host.
-    // The name server may also be out of reach for now, so this member is not taken for the first.
+    // The name may appear later with other hosts, so this member does not count as joined.
     const auto is_other = [&](const Seeds::Report& seed) {
         return !seed.is_unresolved && may_be_other_host(overlay.settings(), bound, seed);
     };

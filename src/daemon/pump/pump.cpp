@@ -497,6 +497,9 @@ void Pump::resolve(const std::string& name) {
         name, loop_, lifetime_.guard([this, name](const Outcome<std::vector<Endpoint>>& found) {
             resolving_.erase(name);
             if (!found) runtime::log::warn("discovery", "{}", describe(found.error()));
+            // Only "no such name" says that no other host exists. Any other failure changes
+            // nothing, and the seeds ask again.
+            if (!found && found.error().code != Refusal::Code::not_found) return;
             overlay_->resolved(loop_.now(), name, found ? *found : std::vector<Endpoint>{});
             drain();
         }));

@@ -32,8 +32,12 @@ Refusal refuse_lookup(const std::string& host, int code, int error_number) {
             return {Refusal::Code::unavailable,
                     fmt::format("the name server did not answer the question for {}", host),
                     "check the network and /etc/resolv.conf, or give an address", ""};
-        case EAI_SYSTEM:
-            return system_refusal(fmt::format("cannot look up {}", host), error_number);
+        case EAI_SYSTEM: {
+            Refusal refusal = system_refusal(fmt::format("cannot look up {}", host), error_number);
+            // A missing file says nothing about the name.
+            if (refusal.code == Refusal::Code::not_found) refusal.code = Refusal::Code::internal;
+            return refusal;
+        }
         default:
             return {Refusal::Code::internal,
                     fmt::format("cannot look up {}: {}", host, ::gai_strerror(code)), "", ""};

@@ -15,7 +15,8 @@ namespace grapevine::runtime {
 
 /// The addresses of "host:port" in the order of preference of the system (RFC 6724), each once.
 /// Numeric addresses ("10.0.0.1:9471", "[::1]:9471") need no lookup. Waits for DNS up to half a
-/// minute: for tools. A daemon uses `Resolver`.
+/// minute: for tools. A daemon uses `Resolver`. The code `not_found` means only that the name has
+/// no address, never that the lookup has failed.
 Outcome<std::vector<Endpoint>> resolve_now(std::string_view host_and_port);
 
 /// Looks up names on other threads, because getaddrinfo blocks.
