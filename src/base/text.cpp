@@ -17,4 +17,11 @@ std::string to_lower(std::string_view text) {
     return lower;
 }
 
+std::optional<bool> parse_boolean(std::string_view text) {
+    const std::string word = to_lower(trim(text, kBlanksAndLineEnds));
+    if (word == "true" || word == "on" || word == "yes" || word == "1") return true;
+    if (word == "false" || word == "off" || word == "no" || word == "0") return false;
+    return std::nullopt;
+}
+
 }  // namespace grapevine

@@ -18,6 +18,10 @@ inline constexpr std::string_view kBlanksAndLineEnds = " \t\r\n";
 /// Changes ASCII letters only.
 [[nodiscard]] std::string to_lower(std::string_view text);
 
+/// Reads `true`, `on`, `yes` and `1`, or `false`, `off`, `no` and `0`, in any case and between any
+/// blanks, as the libraries read a flag. Returns nothing for another text.
+[[nodiscard]] std::optional<bool> parse_boolean(std::string_view text);
+
 /// Parses the whole of `text` as a number. Returns nothing if the text is empty, has any other
 /// character, or is out of the range of `Number`. An integer can be given a `base`.
 template <typename Number, typename... Base>

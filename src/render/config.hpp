@@ -24,6 +24,13 @@ struct Choice {
     friend auto operator<=>(const Choice&, const Choice&) = default;
 };
 
+/// What a template's list becomes when it selects nothing.
+enum class WhenEmpty : std::uint8_t {
+    by_minimum,    ///< It is empty; or below its `minimum`, and the group keeps its files.
+    last_entries,  ///< Its `minimum` is 1, but the other lists go on.
+    dead_end,      ///< One instance whose port is closed.
+};
+
 /// One list of the model.
 struct Selection {
     std::string name;
@@ -41,6 +48,7 @@ struct Selection {
     std::optional<Choice> choice{};  ///< Absent: the list that all hosts agree on.
     bool is_due_only = false;        ///< Only the problems that somebody should be told of.
     Duration grace{};                ///< How long a member stays whose daemon has stopped.
+    WhenEmpty when_empty = WhenEmpty::by_minimum;
 };
 using Selections = std::vector<Selection>;
 

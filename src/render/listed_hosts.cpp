@@ -38,6 +38,7 @@ ListedHosts::ListedHosts(Context& context, const GroupSpec& group, const json::v
       group_(group),
       name_(fmt::format("hosts.{}", group.name)),
       saved_(table_at(saved, name_)),
+      entries_(context.system, group, saved),
       written_{.hosts = saved_} {}
 
 bool ListedHosts::is_in_use() const {
@@ -74,13 +75,21 @@ bool ListedHosts::is_urgent(const Change& change) const {
     return false;
 }
 
-std::size_t ListedHosts::lowest_minimum(const std::string& list, const Selection& read) const {
+std::size_t ListedHosts::lowest_minimum(const TemplateSpec& spec, const Selection& read) const {
+    const std::string list = key_of_list(spec, read);
     // After a restart its old entries are unknown, and a stolen host is worse than their loss.
     const bool must_yield =
-        read.kind != Kind::keys && !written_.entries.contains(list) && names_evicted_host();
+        read.kind != Kind::keys && entries_.of(spec, read).is_null() && names_evicted_host();
     if (must_yield || names_evicted_host(list)) return 0;
     if (!is_below_minimum(list)) return read.minimum;
     return std::min(read.minimum, table_at(written_.hosts, list).size());
+}
+
+/// A list that is too long, or whose instances cannot be written, is a fault of another kind.
+bool ListedHosts::is_just_empty(Selection read, const Faults& left_out) const {
+    json::object slots;
+    read.minimum = 0;
+    return lists_of(context_, {read}, slots, left_out, Losses::hidden).has_value();
 }
 
 Outcome<json::object> ListedHosts::plan(const TemplateSpec& spec, json::object& slots,
@@ -92,34 +101,42 @@ Outcome<json::object> ListedHosts::plan(const TemplateSpec& spec, json::object& 
         const auto is_out_of_bounds = [&] {
             return !made && made.error().code == Refusal::Code::conflict;
         };
-        if (is_out_of_bounds() && lowest_minimum(key, read) < read.minimum) {
-            read.minimum = lowest_minimum(key, read);
+        if (is_out_of_bounds() && lowest_minimum(spec, read) < read.minimum) {
+            read.minimum = lowest_minimum(spec, read);
             auto& below =
                 planned_.hosts.get_object().emplace(kBelowMinimum, json::array()).first->value();
             below.get_array().emplace_back(key);
             made = lists_of(context_, {read}, slots, left_out, Losses::hidden);
         }
-        if (is_out_of_bounds() && written_.entries.contains(key) &&
-            (names_evicted_host() || !items_at(written_.hosts, kBelowMinimum).empty() ||
-             written_.kept)) {
+        if (const json::value& last = entries_.of(spec, read);
+            is_out_of_bounds() && last.is_array()) {
+            const bool is_default =
+                read.when_empty == WhenEmpty::last_entries && is_just_empty(read, left_out);
+            if (!is_default && !names_evicted_host() && !written_.follows_eviction &&
+                items_at(written_.hosts, kBelowMinimum).empty())
+                return made;
+            planned_.follows_eviction |= !is_default;
             planned_.kept = made.error();
             planned_.kept_lists.push_back(read);
-            made = json::object{{read.name, written_.entries.at(key)}};
+            made = json::object{{read.name, last}};
         }
         if (!made) return made;
         const json::value& entries = lists[read.name] = std::move(made->at(read.name));
         planned_.hosts.get_object()[key] = hosts_in(read.kind, entries.get_array());
-        if (is_in_use()) planned_.entries[key] = entries;
+        if (is_in_use() || read.when_empty == WhenEmpty::last_entries)
+            entries_.plan(spec, read, entries);
     }
     return lists;
 }
 
 std::optional<Refusal> ListedHosts::commit() {
     written_ = std::exchange(planned_, {});
+    entries_.commit();
     return written_.kept;
 }
 
 Outcome<void> ListedHosts::save() {
+    GV_TRY_VOID(entries_.save());
     if (!is_in_use() || saved_ == written_.hosts) return {};
     GV_TRY_VOID(context_.system.save(name_, written_.hosts));
     saved_ = written_.hosts;

@@ -6,22 +6,26 @@
 #include <string>
 
 #include "render/context.hpp"
+#include "render/last_entries.hpp"
 #include "render/model.hpp"
 
 namespace grapevine::render {
 
 /// The hosts that the files of a group name, and which of them are evicted. A list that is too
-/// short keeps its old file, but not if that would send requests to a stolen host.
+/// short keeps its entries or its old file, but not if that would send requests to a stolen host.
 ///
-/// Without admission it stores and asks nothing.
+/// Without admission it stores no hosts and asks nothing.
 class ListedHosts {
 public:
     /// `saved`: from `System::load`.
     ListedHosts(Context& context, const GroupSpec& group, const json::value& saved);
 
-    void begin_plan() { planned_ = {}; }
-    /// Like `lists_of`, but from an eviction until all lists are within their bounds again, no list
-    /// holds the group: it goes below its minimum, or keeps its entries.
+    void begin_plan() {
+        planned_ = {};
+        entries_.begin_plan();
+    }
+    /// Like `lists_of`, with `WhenEmpty::last_entries`. From an eviction until all lists are within
+    /// their bounds again, no list holds the group: it goes below its minimum, or keeps entries.
     Outcome<json::object> plan(const TemplateSpec& spec, json::object& slots,
                                const Faults& left_out);
     [[nodiscard]] bool plans_to_keep() const { return planned_.kept.has_value(); }
@@ -52,13 +56,14 @@ private:
     struct Files {
         /// By list, a table whose keys are the ids; and the lists below their minimum.
         json::value hosts = json::object();
-        json::object entries{};  ///< By list. They can be secret, so they are not saved.
+        bool follows_eviction = false;  ///< A list has kept its entries for the sake of one.
         std::optional<Refusal> kept{};
         Selections kept_lists{};
     };
 
     /// For a list that is too short.
-    [[nodiscard]] std::size_t lowest_minimum(const std::string& list, const Selection& read) const;
+    [[nodiscard]] std::size_t lowest_minimum(const TemplateSpec& spec, const Selection& read) const;
+    [[nodiscard]] bool is_just_empty(Selection read, const Faults& left_out) const;
     [[nodiscard]] bool is_below_minimum(const std::string& list) const;
     [[nodiscard]] bool is_in_use() const;
     [[nodiscard]] bool names_evicted_host(std::string_view list) const;
@@ -67,6 +72,7 @@ private:
     const GroupSpec& group_;
     std::string name_;  ///< For `System::save`.
     json::value saved_;
+    LastEntries entries_;
     Files written_;
     Files planned_;
     std::set<std::string> evicted_;

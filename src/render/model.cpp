@@ -151,6 +151,22 @@ Outcome<View::Rows> candidates_of(const Context& context, const Selection& read,
     return context.view.rows(read.kind, prefix);
 }
 
+/// Stands for the instances of an empty list, because a proxy refuses a list without servers.
+json::value dead_end_of(const Selection& read) {
+    View view;
+    view.put_instance(json::object{{"id", "none"},
+                                   {"name", read.subject},
+                                   {"host", "localhost"},
+                                   {"host_id", ""},
+                                   {"address", "127.0.0.1"},
+                                   {"port", 1},
+                                   {"weight", 1},
+                                   {"status", "passing"},
+                                   {"is_available", true},
+                                   {"is_own", false}});
+    return *view.rows(Kind::service).front();
+}
+
 Outcome<json::array> list_of(Context& context, const Selection& read, const Faults& left_out,
                              Losses losses) {
     if (read.kind == Kind::problems) GV_TRY_VOID(Outcome<void>(context.view.problems_known()));
@@ -174,6 +190,11 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
     if (!read.numbers.empty()) GV_TRY_VOID(add_numbers(context, read, list));
     if (!GV_NAIVE(skip_sorting)) sort_rows(read.kind, list);
     const bool is_short = list.size() < minimum && !GV_NAIVE(render_empty_lists);
+    if (is_short && read.when_empty == WhenEmpty::last_entries) {
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("the list '{}' has 0 entries", read.name),
+                      "look at what it selects; if it may be empty, write minimum = 0");
+    }
     if (is_short || list.size() > read.maximum) {
         const std::string_view bound = is_short ? "minimum" : "maximum";
         return refuse(
@@ -182,6 +203,7 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
                         bound, is_short ? minimum : read.maximum),
             fmt::format("look at what it selects; if this is right, change its {}", bound));
     }
+    if (list.empty() && read.when_empty == WhenEmpty::dead_end) list.push_back(dead_end_of(read));
     for (json::value& row : list) {
         if (read.kind == Kind::keys) {
             row.get_object().emplace("name", string_at(row, "key").substr(prefix.size()));
@@ -223,6 +245,20 @@ Outcome<json::object> lists_of(Context& context, const Selections& reads, json::
     for (const Selection& read : reads)
         lists[read.name] = arranged(read, GV_TRY(list_of(context, read, left_out, losses)), slots);
     return lists;
+}
+
+void choose_when_empty(const TemplateSpec& spec, Selection& read) {
+    if (read.kind == Kind::keys) return;
+    // A choice has the reserve, so it is empty only if no instance works.
+    const bool is_proxy =
+        read.choice && (spec.format == Format::nginx || spec.format == Format::haproxy);
+    if (is_proxy && spec.text.has_inverse(read.name)) return;
+    if (is_proxy && spec.text.can_lead_nowhere(read.name)) {
+        read.when_empty = WhenEmpty::dead_end;
+    } else {
+        read.when_empty = WhenEmpty::last_entries;
+        read.minimum = 1;
+    }
 }
 
 json::value model_of(const TemplateSpec& spec, json::object lists, const View& view) {

@@ -18,6 +18,9 @@ inline constexpr Duration kModelRetry = std::chrono::milliseconds(250);
 Outcome<json::object> lists_of(Context& context, const Selections& reads, json::object& slots,
                                const Faults& left_out = {}, Losses losses = Losses::shown);
 
+/// Gives a list of this template, for which no `minimum` is written, its rule for being empty.
+void choose_when_empty(const TemplateSpec& spec, Selection& read);
+
 /// What the template sees: these lists, `self` and `env`.
 json::value model_of(const TemplateSpec& spec, json::object lists, const View& view);
 

@@ -63,6 +63,22 @@ bool is_true(const json::value* value) {
     return !value->is_array() || !value->get_array().empty();
 }
 
+bool is_key(const json::value* row) {
+    return row != nullptr && row->is_object() && row->get_object().contains("elements");
+}
+
+/// Whether `name`, read in `scope`, is the value of a key that switches something off.
+bool is_switched_off(const json::value& scope, std::string_view name, const json::value& value) {
+    constexpr std::string_view kField = ".value";
+    json::value made;
+    if (name != "value" && !name.ends_with(kField)) return false;
+    if (!is_key(name == "value"
+                    ? &scope
+                    : descend(scope, name.substr(0, name.size() - kField.size()), made)))
+        return false;
+    return value.is_string() ? parse_boolean(value.get_string()) == false : value == 0;
+}
+
 }  // namespace
 
 std::unexpected<Refusal> Template::refuse_unknown(const Part& part, std::string_view word,
@@ -187,8 +203,11 @@ private:
 
 class Template::Writer {
 public:
-    Writer(const json::value& model, Format format, Draft& draft)
-        : format_(format), draft_(draft), scopes_{{&model}} {}
+    /// The values of keys, such as "0", that mean false although a section has printed them.
+    using Printed = std::set<const json::value*>;
+
+    Writer(const json::value& model, Format format, Draft& draft, Printed& printed)
+        : format_(format), draft_(draft), printed_(printed), scopes_{{&model}} {}
 
     Outcome<void> write(std::span<const Part> parts) {
         for (std::size_t index = 0; index < parts.size(); index += 1 + parts[index].inner) {
@@ -255,10 +274,8 @@ private:
     Outcome<void> write_value(const Part& part) {
         json::value made;
         const auto [value, scope] = GV_TRY(find(part, made));
-        const bool is_key =
-            scope.value->is_object() && scope.value->get_object().contains("elements");
         const Draft::Tag tag{part.line, part.text, scope.instance,
-                             is_key ? string_at(*scope.value, "key") : ""};
+                             is_key(scope.value) ? string_at(*scope.value, "key") : ""};
         const bool is_raw = part.kind == Part::Kind::raw;
         if (value == nullptr || value->is_null()) {
             draft_.add_fault(tag, fmt::format("'{}' has no value", part.text),
@@ -277,11 +294,43 @@ private:
         return {};
     }
 
+    /// Whether a tag among `parts`, the inside of a section over `value`, writes that value.
+    /// `is_nested`: a further section has given "." and "value" another meaning.
+    bool prints(const json::value* value, std::span<const Part> parts, bool is_nested) const {
+        for (std::size_t index = 0; index < parts.size(); index += 1 + parts[index].inner) {
+            const Part& part = parts[index];
+            if (part.kind == Part::Kind::text) continue;
+            json::value made;
+            const json::value* found = find(part, made).value_or(Found{}).value;
+            if (part.text == ".") found = value;
+            if (is_nested && (part.text == "." || part.text == "value")) found = nullptr;
+            if (part.kind == Part::Kind::value || part.kind == Part::Kind::raw) {
+                if (found == value) return true;
+                continue;
+            }
+            const bool keeps_scope = part.kind == Part::Kind::inverted || found == value ||
+                                     (found != nullptr && found->is_bool());
+            if (prints(value, parts.subspan(index + 1, part.inner), is_nested || !keeps_scope))
+                return true;
+        }
+        return false;
+    }
+
+    /// Whether the value counts as true for this section, or for this inverse.
+    bool holds(const Part& part, std::span<const Part> inner, const Found& found) {
+        if (!is_true(found.value)) return false;
+        if (!is_switched_off(*found.scope.value, part.text, *found.value)) return true;
+        if (part.kind == Part::Kind::inverted) return printed_.contains(found.value);
+        if (!prints(found.value, inner, /*is_nested=*/false)) return false;
+        printed_.insert(found.value);
+        return true;
+    }
+
     Outcome<void> write_section(const Part& part, std::span<const Part> inner) {
         json::value made;
         const auto [value, scope] = GV_TRY(find(part, made));
         const bool is_inverted = part.kind == Part::Kind::inverted;
-        if (is_true(value) == is_inverted) return {};
+        if (holds(part, inner, {value, scope}) == is_inverted) return {};
         if (is_inverted || value->is_bool()) return write(inner);
         const json::array* list = value->if_array();
         for (const auto& item :
@@ -298,6 +347,7 @@ private:
 
     Format format_;
     Draft& draft_;
+    Printed& printed_;
     std::vector<Scope> scopes_;
     std::set<std::string> instances_;  ///< What the scopes and the draft refer to.
     std::size_t steps_ = 0;
@@ -407,10 +457,43 @@ Outcome<Template> Template::parse(std::string_view source) {
 
 Outcome<std::string> Template::render(const json::value& model, Format format, Frame frame,
                                       Findings& findings) const {
+    Writer::Printed printed;
+    const auto is_inverse_of_value = [](const Part& part) {
+        return part.kind == Part::Kind::inverted && part.text.ends_with("value");
+    };
+    // An inverse can stand before the section that prints its value, so a trial finds those.
+    if (std::ranges::any_of(parts_, is_inverse_of_value)) {
+        Findings unused;
+        Draft trial(format, {}, unused);
+        // A refusal here may be of an inverse that the second pass leaves out.
+        (void)Writer(model, format, trial, printed).write(parts_);
+    }
     Draft draft(format, std::move(frame), findings);
-    Writer writer(model, format, draft);
+    Writer writer(model, format, draft, printed);
     GV_TRY_VOID(writer.write(parts_));
     return draft.finish();
+}
+
+bool Template::can_lead_nowhere(std::string_view list) const {
+    bool writes_port = false;
+    for (std::size_t index = 0; index < parts_.size(); ++index) {
+        const Part& section = parts_[index];
+        if (section.kind != Part::Kind::section || section.text != list) continue;
+        for (const Part& part : std::span(parts_).subspan(index + 1, section.inner)) {
+            if (part.kind != Part::Kind::value && part.kind != Part::Kind::raw) continue;
+            writes_port |= part.text == "endpoint" || part.text == "port";
+            for (const std::string_view table : {"metadata.", "labels.", "record."}) {
+                if (part.text.starts_with(table)) return false;
+            }
+        }
+    }
+    return writes_port;
+}
+
+bool Template::has_inverse(std::string_view list) const {
+    return std::ranges::any_of(parts_, [&](const Part& part) {
+        return part.kind == Part::Kind::inverted && part.text == list;
+    });
 }
 
 Outcome<void> Template::check_names(const json::value& sample) const {

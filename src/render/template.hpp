@@ -13,8 +13,9 @@ namespace grapevine::render {
 /// A text with the tags of mustache(5): values, sections, inverted sections, comments and changes
 /// of the delimiters. docs/reference/render.md describes them.
 ///
-/// Deviation: an unknown name is an error, values are escaped for a `Format` and not for HTML, and
-/// there are no partials and lambdas (docs/internals/render.md). Refusals begin with the line.
+/// Deviation: an unknown name is an error, values are escaped for a `Format` and not for HTML, a
+/// key with a text such as "off" is false for a section that only tests it, and there are no
+/// partials and lambdas (docs/internals/render.md). Refusals begin with the line.
 class Template {
 public:
     /// Drops a byte order mark, and reads CRLF as LF.
@@ -29,6 +30,12 @@ public:
     /// the sample each list has one entry, and a table whose keys users choose is empty. So is the
     /// `name` of an entry, unless all have the same.
     [[nodiscard]] Outcome<void> check_names(const json::value& sample) const;
+
+    /// Whether an entry with a closed port and no metadata leads nowhere in the sections over this
+    /// list. With a port of the template's own, it would lead to a program of this host.
+    [[nodiscard]] bool can_lead_nowhere(std::string_view list) const;
+    /// Whether the template says what to write for this list when it is empty.
+    [[nodiscard]] bool has_inverse(std::string_view list) const;
 
 private:
     struct Part {

@@ -32,6 +32,32 @@ TEST(Template, has_lists_joins_and_optional_values) {
     EXPECT_EQ(made("{{=<% %>=}}{{<%web.z.port%>}}"), "{{2}}");
 }
 
+std::string made_of_key(std::string_view source, const json::value& value) {
+    const json::object key{{"key", "f/a"}, {"name", "a"}, {"value", value}, {"elements", nullptr}};
+    return made(source, Format::text, json::object{{"f", json::array{key}}});
+}
+
+TEST(Template, a_section_that_only_tests_a_key_is_left_out_if_the_key_is_off) {
+    for (const char* source : {"{{#f.a.value}}on{{/f.a.value}}{{^f.a.value}}off{{/f.a.value}}",
+                               "{{#f}}{{#value}}on{{/value}}{{^value}}off{{/value}}{{/f}}"}) {
+        for (const char* value : {"false", "OFF", "No", "0", "false\n", ""})
+            EXPECT_EQ(made_of_key(source, value), "off") << value;
+        for (const char* value : {"true", "on", "1", "none", "00"})
+            EXPECT_EQ(made_of_key(source, value), "on") << value;
+        EXPECT_EQ(made_of_key(source, 0), "off");
+    }
+}
+
+TEST(Template, a_section_that_prints_a_key_is_written_in_the_place_of_its_inverse) {
+    for (const char* source :
+         {"{{#f.a.value}}{{.}}{{/f.a.value}}{{^f.a.value}}3{{/f.a.value}}",
+          "{{^f.a.value}}3{{/f.a.value}}{{#f.a.value}}{{f.a.value}}{{/f.a.value}}",
+          "{{#f}}{{^value}}3{{/value}}{{#value}}{{value}}{{/value}}{{/f}}"}) {
+        EXPECT_EQ(made_of_key(source, "0"), "0") << source;
+        EXPECT_EQ(made_of_key(source, ""), "3") << source;
+    }
+}
+
 TEST(Template, lines_of_sections_vanish_also_with_bom_and_crlf) {
     EXPECT_EQ(made("\xEF\xBB\xBF{{#web}}\r\n {{port}}\r\n  {{/web}} \r\n\r\n"), " 1\n 2\n\n");
 }

@@ -50,6 +50,37 @@ class Templates(RenderTest):
         self.ask("PUT", "/services/web", {"port": 4, "tags": ["a"]}, self.two)
         render.wait(lambda: ("template_held", "demo/web") not in self.conditions())
 
+    def test_an_empty_list_does_not_hold_the_others(self):
+        render = self.renderer(
+            f'[template.all]\ntarget = "out"\nformat = "nginx"\n{QUICK}'
+            'read.shop = { service = "shop", choose = true }\n'
+            'read.db.service = "store"\nread.allowed.keys = "allowed/"\n'
+            'text = "{{#shop}}{{endpoint}}{{/shop}} {{#db}}{{port}}{{/db}} {{allowed.count}}"\n')
+        self.ask("PUT", "/services/shop", {"port": 2})
+        self.put("allowed%2Fa", "1")
+        render.start().wait(lambda: ("template_held", "demo/all") in self.conditions())
+        self.assertEqual(render.read("out"), "")
+        self.ask("PUT", "/services/store", {"port": 3})
+        render.expect("out", "127.0.0.1:2 3 1")
+        self.ask("DELETE", "/services/store")
+        self.ask("DELETE", "/state/allowed%2Fa")
+        render.expect("out", "127.0.0.1:2 3 0")
+        render.stop()
+        self.ask("DELETE", "/services/shop")
+        render.start().expect("out", "127.0.0.1:1 3 0")
+        render.expect_in("log", "template_held (all): the list 'db' has 0 entries")
+
+    @pytest.mark.skipif(os.geteuid() != 0, reason="mounts a folder")
+    def test_a_folder_that_all_may_write_is_read_only_on_a_read_only_mount(self):
+        render = self.renderer("")
+        folder = render.folder / "render.d"
+        folder.mkdir()
+        folder.chmod(0o777)
+        render.write("render.d/a.toml", of_key("mounted", "a").replace('"a"', '"../a"'))
+        self.assertIn("other users can change", render.run("--check", code=FAILED))
+        render.run("--check", prefix=("unshare", "--mount", "sh", "-c",
+                                      'mount --bind -o ro "$0" "$0" && exec "$@"', folder))
+
     def test_without_a_mode_a_new_file_honours_the_umask(self):
         self.put("masked", "secret")
         for umask, mode in (("077", 0o600), ("027", 0o640), ("022", 0o644), ("000", 0o644)):
@@ -226,7 +257,7 @@ class Templates(RenderTest):
         render.expect("out", "1!")
 
     def test_exec_restarts_its_program_and_kills_one_that_hangs(self):
-        render = self.renderer(of_key("exec") + QUICK)
+        render = self.renderer(of_key("exec") + QUICK + "read.k.minimum = 1")
         script = f"cd {render.folder}; trap '' TERM; cat out >> seen; exec sleep 1000"
         render.start("--grace", "100ms", "--exec", "--", "sh", "-c", script)
         render.expect_in("log", "template_held")
@@ -281,7 +312,8 @@ class Templates(RenderTest):
     def test_kill_9_leaves_whole_files_and_no_mixed_group(self):
         names = [f"f{number}" for number in range(8)]
         render = self.renderer(
-            "".join(of_key("kill", name, "{{value}}\n" * 2000) + 'group = "g"\n' for name in names)
+            "".join(of_key("kill", name, "{{value}}\n" * 2000) + 'group = "g"\nread.k.minimum = 1\n'
+                    for name in names)
             + '[group.g]\nreload = ["sh", "-c", "echo $(head -qn1 f?) >> seen"]')
         self.put("kill", "first")
         render.run("--once")

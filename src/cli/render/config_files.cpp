@@ -7,6 +7,7 @@
 #include <list>
 #include <set>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "base/nearest.hpp"
 #include "base/query_names.hpp"
@@ -30,10 +31,16 @@ using namespace std::chrono_literals;
 using render::HandlerSpec;
 using render::Kind;
 
+/// Kubernetes mounts a ConfigMap like that, with the mode 0777.
+bool is_mounted_read_only(const std::string& path) {
+    struct statvfs mount{};
+    return ::statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
+}
+
 Outcome<void> check_trusted(const std::string& path) {
     struct stat file{};
     if (::stat(path.c_str(), &file) == 0 && (file.st_uid == 0 || file.st_uid == ::geteuid()) &&
-        (file.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
+        ((file.st_mode & (S_IWGRP | S_IWOTH)) == 0 || is_mounted_read_only(path))) {
         return {};
     }
     return refuse(Refusal::Code::invalid, fmt::format("other users can change {}", path),
@@ -93,7 +100,7 @@ render::Choice read_choice(Settings& from, const render::Selection& read) {
     return choice;
 }
 
-render::Selection read_selection(Settings& from, std::size_t minimum) {
+render::Selection read_selection(Settings& from) {
     render::Selection read{.name = from.title()};
     if (read.name == "self") from.refuse("", "this name is taken by this host", "choose another");
     const std::string service = from.text("service");
@@ -149,7 +156,7 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
     read.is_grouped = from.has("group_by");
     if (read.is_grouped) from.forbid({"slots"}, "does not work with group_by");
     read.slots = from.number("slots", 0);
-    read.minimum = from.number("minimum", minimum);
+    read.minimum = from.number("minimum", 0);
     read.maximum = from.number("maximum", read.maximum);
     if (read.maximum < read.minimum) from.refuse("maximum", "is below the minimum", "raise it");
     from.finish();
@@ -245,7 +252,8 @@ render::TemplateSpec read_template(Settings& from, RenderFile& file) {
     spec.check = from.texts("check");
     read_rights(from, spec);
     for (Settings& read : from.tables("read", render::kSettingEntriesMax)) {
-        spec.reads.push_back(read_selection(read, 1));
+        spec.reads.push_back(read_selection(read));
+        if (!read.has("minimum")) render::choose_when_empty(spec, spec.reads.back());
         if (spec.reads.back().kind == Kind::problems) {
             read.refuse("problems", "is only for handlers", "let a handler write the file");
         }
@@ -321,7 +329,7 @@ std::vector<HandlerSpec> read_handlers(Settings& from) {
     }
     for (Settings& read : from.tables("read", render::kSettingEntriesMax)) {
         read.forbid({"slots", "group_by"}, "is only for templates");
-        spec.reads.push_back(read_selection(read, 0));
+        spec.reads.push_back(read_selection(read));
     }
     spec.topics = from.texts("events");
     spec.on_missed = static_cast<render::OnMissed>(from.choice("missed", kOnMissed));
