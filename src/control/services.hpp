@@ -75,7 +75,7 @@ struct ServiceSpec {
     std::vector<std::string> tags{};
     Labels metadata{};
     std::uint64_t weight = 1;
-    std::vector<ServiceCheck> checks{};  ///< None: it works while its host does.
+    std::vector<ServiceCheck> checks{};  ///< None: it works while its host and listener do.
     std::uint64_t needs = 0;  ///< Available instances that the service needs; 0: it does not say.
     std::string policy{};     ///< See control::Policy. Empty: that of the overlay.
     /// It runs elsewhere, and this host only checks it. Hosts that check the same name, address and

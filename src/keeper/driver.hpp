@@ -52,10 +52,13 @@ public:
     /// Probes the port of another host's instance, or runs its check. False as above.
     virtual bool probe(const service::Probes::Ask& ask,
                        std::function<void(service::Health::Result)> done) = 0;
-    /// Whether a program on this host listens there with TCP. It opens no connection.
-    [[nodiscard]] virtual bool is_listening(const std::string& address,
-                                            std::uint64_t port) const = 0;
+    /// Whether a program on this host listens there with TCP. It opens no connection. Empty: the
+    /// kernel has not answered.
+    [[nodiscard]] virtual std::optional<bool> is_listening(const std::string& address,
+                                                           std::uint64_t port) const = 0;
     [[nodiscard]] virtual service::Process identify_process(std::int64_t pid) const = 0;
+    /// Whether an id of a process means the same to this process as to the daemon.
+    [[nodiscard]] virtual bool shares_process_ids(std::int64_t /*pid*/) const { return true; }
     /// Refuses a process that has ended.
     [[nodiscard]] virtual Outcome<Handle> watch_process(const service::Process& process,
                                                         Task ended) = 0;

@@ -63,8 +63,8 @@ void Keeper::announce_restart(service::Ending ending) {
     std::vector<std::uint32_t> listening;
     for (const OwnService& own : list_own()) {
         const control::ServiceSpec& spec = own.spec;
-        if (spec.port != 0 &&
-            (service::has_check_of_port(spec) || driver_.is_listening(address_of(spec), spec.port)))
+        if (spec.port != 0 && (service::has_check_of_port(spec) ||
+                               driver_.is_listening(address_of(spec), spec.port) == true))
             listening.push_back(registry_.local().find(spec.id)->number);
     }
     registry_.announce_restart(moment(), std::move(listening), ending);
@@ -206,6 +206,13 @@ Outcome<void> Keeper::permit_put(const control::ServiceSpec& spec,
     if (own.refusal) return std::unexpected(*own.refusal);
     const control::Role* const role = own.binding();
     if (role != nullptr && !spec.is_host_check) GV_TRY_VOID(role->check_service(spec.name));
+    if (by.process && named_process(spec) && !driver_.shares_process_ids(*by.process)) {
+        return refuse(Refusal::Code::invalid,
+                      "the caller is in another pid namespace than the daemon, so that id means "
+                      "another process here",
+                      "start the program with 'grapevine service run', or check its port instead",
+                      "checks");
+    }
     return check_rights(registry_.local(), spec, by, driver_.check_scope());
 }
 

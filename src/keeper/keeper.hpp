@@ -151,6 +151,9 @@ private:
     void probe(const service::Probes::Ask& ask);
     void run_slow_probes();
     void look_at_own_ports();
+    /// One run of the check of an instance that has none; see LocalServices::listener_seen.
+    [[nodiscard]] std::optional<service::Health::Result> look_at_listener(
+        const control::ServiceSpec& spec) const;
     [[nodiscard]] std::string address_of(const control::ServiceSpec& spec) const;
     void log(const service::LocalServices::Judged& judged);
     [[nodiscard]] std::map<std::string, Instant> last_reads();

@@ -185,7 +185,7 @@ void Keeper::watch(const LocalServices::Watch& watch) {
     const auto missing = [this, id = watch.id] {
         const service::Registration* const gone = registry_.local().find(id);
         const bool is_open = gone != nullptr && gone->spec.port != 0 &&
-                             driver_.is_listening(address_of(gone->spec), gone->spec.port);
+                             driver_.is_listening(address_of(gone->spec), gone->spec.port) == true;
         registry_.local().process_missing(
             moment(), id, is_open ? LocalServices::Port::open : LocalServices::Port::closed);
         advance();
@@ -248,18 +248,35 @@ void Keeper::look_at_own_ports() {
                              .is_published_as_tcp = record.is_tcp,
                              .is_excused = is_reached || status == service::Status::maintenance});
     }
-    own_ports_.tick(driver_.now(), std::move(instances),
-                    {[this](const std::string& address, std::uint64_t port) {
-                         return driver_.is_listening(address, port);
-                     },
-                     [this](const std::string& address) {
-                         return driver_.check_scope().is_this_host(address);
-                     }});
+    const auto listening = own_ports_.tick(driver_.now(), std::move(instances),
+                                           {[this](const std::string& address, std::uint64_t port) {
+                                                return driver_.is_listening(address, port) == true;
+                                            },
+                                            [this](const std::string& address) {
+                                                return driver_.check_scope().is_this_host(address);
+                                            }});
+    for (const std::string& id : listening) registry_.local().listener_seen(moment(), id);
     registry_.set_tcp(own_ports_.tcp_numbers());
+}
+
+std::optional<Health::Result> Keeper::look_at_listener(const control::ServiceSpec& spec) const {
+    if (spec.address.empty() && catalogue().own_description() == nullptr) return std::nullopt;
+    const std::string address = address_of(spec);
+    return driver_.is_listening(address, spec.port).transform([&](bool is_there) {
+        const std::string place = fmt::format("on port {} at {}", spec.port, address);
+        if (is_there) return Health::Result{service::Status::passing, "a program listens " + place};
+        return Health::Result{.status = service::Status::critical,
+                              .output = fmt::format("no program listens {} any more; start it, or "
+                                                    "register the instance again if it has moved",
+                                                    place),
+                              .is_port_closed = true};
+    });
 }
 
 void Keeper::run_check(const Health::Run& run) {
     const service::Registration* const registration = registry_.local().find(run.service);
+    if (registration != nullptr && registration->spec.checks.empty())
+        return registry_.local().ran(moment(), run, look_at_listener(registration->spec));
     const bool is_there = registration != nullptr && run.check < registration->spec.checks.size();
     if (!is_there) return registry_.local().ran(moment(), run, std::nullopt);
     const auto done = lifetime_.guard([this, run](Health::Result result) {

@@ -111,7 +111,8 @@ Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpe
     }
     if (has_check(spec, control::CheckType::process) && !by.process) {
         return forbidden("checks", "the daemon does not know which process asks",
-                         "register over the Unix socket, or use the check \"connection\"");
+                         "register over the Unix socket and in the daemon's pid namespace, or use "
+                         "the check \"connection\"");
     }
     if (by.is_admin) return {};
     for (const ServiceCheck& check : spec.checks) {

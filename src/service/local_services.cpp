@@ -33,6 +33,16 @@ bool is_watched(const Registration& registration) {
                               &control::ServiceCheck::type) > 0;
 }
 
+/// See LocalServices::listener_seen. With its jitter, the interval stays below a second.
+control::ServiceCheck listener_check() {
+    control::ServiceCheck check{.type = control::CheckType::tcp};
+    check.name = "listener";
+    check.interval_ms = 900;
+    check.rise = 1;
+    check.fall = 2;
+    return check;
+}
+
 /// An id that is the name of its service has no port appended, whatever it ends with.
 ProgramIds program_ids_of(const Registration& registration) {
     const control::ServiceSpec& spec = registration.spec;
@@ -100,7 +110,8 @@ void LocalServices::add(Instant now, Registration registration,
     instance.is_stopping = false;
     instance.report_stored_at.clear();
     instance.awaits_successor_until = kNever;
-    health_.add(now, id, spec.checks, memories);
+    const bool had_listener = spec.checks.empty() && !memories.empty();
+    health_.add(now, id, had_listener ? std::vector{listener_check()} : spec.checks, memories);
     if (!instance.holders.empty()) health_.connected(now, id);
     outbox_.push(Watch{
         id, is_watched(instance.registration) ? instance.registration.process : std::nullopt});
@@ -577,6 +588,17 @@ void LocalServices::process_missing(Moment moment, const std::string& id, Port p
     instance.awaits_successor_until =
         moment.now + (is_watched(instance.registration) ? kSuccessorTime : Health::kReconnectMax);
     ++version_;
+}
+
+void LocalServices::listener_seen(Moment moment, const std::string& id) {
+    const Registration* const registration = find(id);
+    if (is_frozen_ || registration == nullptr || registration->spec.consul ||
+        !health_.statuses_of(id).empty())
+        return;
+    const control::ServiceCheck check = listener_check();
+    health_.add(moment.now, id, {check}, {{.name = check.name, .status = Status::passing}});
+    unstored_.insert(id);
+    finish(moment);
 }
 
 void LocalServices::run_checks(Moment moment, const std::string& id) {

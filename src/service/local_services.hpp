@@ -123,6 +123,10 @@ public:
     /// registered.
     enum class Port : std::uint8_t { closed, open };
     void process_missing(Moment moment, const std::string& id, Port port);
+    /// A program listens at its address and port with TCP. If the instance has no check, it gets
+    /// one that asks the kernel for that listener, until it is registered again. That check is
+    /// stored, but is no part of the registration. Consul has no such rule for its instances.
+    void listener_seen(Moment moment, const std::string& id);
     void run_checks(Moment moment, const std::string& id);
     void stored(Moment moment, StoreNumber number, bool is_written);
     /// The daemon ends. Stores the last reports, and ignores evidence from now on: connections end

@@ -86,6 +86,30 @@ struct LocalServicesTest : ::testing::Test {
     [[nodiscard]] Status status() const { return view().status; }
 };
 
+TEST_F(LocalServicesTest, a_listener_is_expected_after_a_reboot_until_the_next_registration) {
+    put("web");
+    local->listener_seen(moment, "web");
+    ASSERT_EQ(view().checks.size(), 1U);
+    EXPECT_EQ(status(), Status::passing);
+    EXPECT_TRUE(view().spec.checks.empty());
+    pass(1s);
+    base.boot = "second";
+    restart();
+    EXPECT_EQ(status(), Status::starting);
+    put("web");
+    EXPECT_TRUE(view().checks.empty());
+    EXPECT_EQ(status(), Status::passing);
+    restart();
+    EXPECT_TRUE(view().checks.empty());
+}
+
+TEST_F(LocalServicesTest, an_instance_with_a_check_gets_none_for_its_listener) {
+    put("web", {"ttl"});
+    local->listener_seen(moment, "web");
+    ASSERT_EQ(view().checks.size(), 1U);
+    EXPECT_EQ(view().checks.front().check.type, control::CheckType::ttl);
+}
+
 TEST_F(LocalServicesTest, an_instance_that_flaps_is_a_last_resort_only_while_it_passes) {
     put("web", {"ttl"});
     for (std::size_t round = 0; round < Health::kFlapsMax; ++round) {

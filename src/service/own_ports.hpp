@@ -35,8 +35,10 @@ public:
         std::function<bool(const std::string& address)> is_this_host;
     };
 
-    /// Once a second, with all instances that have a port and are not external.
-    void tick(Instant now, std::vector<Instance> instances, const Kernel& kernel);
+    /// Once a second, with all instances that have a port and are not external. Returns the ids of
+    /// those that it has found listening at the address that callers get.
+    std::vector<std::string> tick(Instant now, std::vector<Instance> instances,
+                                  const Kernel& kernel);
 
     /// See PublishedStatuses::tcp. A port stays in it when its program ends.
     [[nodiscard]] std::vector<std::uint32_t> tcp_numbers() const;
@@ -52,7 +54,8 @@ private:
         bool is_confirmed = false;
     };
 
-    static void look(Port& port, const Kernel& kernel);
+    /// Returns whether a program listens for the callers of the instance.
+    static bool look(Port& port, const Kernel& kernel);
 
     std::map<std::uint32_t, Port> ports_;
 };

@@ -366,8 +366,13 @@ std::optional<StoredInstance> ServiceStore::read(Moment moment, const storage::E
     const auto& registration = instance.registration;
     if (!is_same_boot || (registration && !control::completed_as_stored(registration->spec)))
         return std::nullopt;
-    if (!*is_same_boot)
+    if (*is_same_boot) return instance;
+    if (registration && registration->spec.checks.empty()) {
+        // The result of a listener ends with the boot, but the listener is still expected.
+        for (Health::Memory& check : instance.checks) check = {.name = check.name};
+    } else {
         std::erase_if(instance.checks, [](const auto& check) { return !check.is_ended; });
+    }
     return instance;
 }
 

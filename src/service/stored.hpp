@@ -83,7 +83,7 @@ struct Registration {
 struct StoredInstance {
     std::optional<Registration> registration{};
     std::optional<Drain> drain{};
-    /// After a reboot of the machine, only those of checks that have ended.
+    /// After a reboot of the machine, only those of checks that have ended, and of a listener.
     std::vector<Health::Memory> checks{};
     bool is_stopping = false;  ///< Its process is; never without one.
     friend bool operator==(const StoredInstance&, const StoredInstance&) = default;

@@ -95,7 +95,8 @@ private:
                    std::function<void(service::Health::Result)> done) override;
     bool probe(const service::Probes::Ask& ask,
                std::function<void(service::Health::Result)> done) override;
-    [[nodiscard]] bool is_listening(const std::string& address, std::uint64_t port) const override {
+    [[nodiscard]] std::optional<bool> is_listening(const std::string& address,
+                                                   std::uint64_t port) const override {
         return computer_.connect(address, port) == service::PortAnswer::accepts;
     }
     [[nodiscard]] service::Process identify_process(std::int64_t pid) const override;

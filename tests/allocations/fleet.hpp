@@ -117,8 +117,8 @@ public:
                std::function<void(service::Health::Result)> /*done*/) override {
         return false;
     }
-    [[nodiscard]] bool is_listening(const std::string& /*address*/,
-                                    std::uint64_t /*port*/) const override {
+    [[nodiscard]] std::optional<bool> is_listening(const std::string& /*address*/,
+                                                   std::uint64_t /*port*/) const override {
         return false;
     }
     [[nodiscard]] service::Process identify_process(std::int64_t /*pid*/) const override {

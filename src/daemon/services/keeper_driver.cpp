@@ -86,9 +86,13 @@ public:
                          std::move(done));
         return true;
     }
-    [[nodiscard]] bool is_listening(const std::string& address, std::uint64_t port) const override {
+    [[nodiscard]] std::optional<bool> is_listening(const std::string& address,
+                                                   std::uint64_t port) const override {
         const auto endpoint = Endpoint::parse(join_port(address, port));
-        return endpoint && runtime::is_listening(*endpoint);
+        return endpoint ? runtime::is_listening(*endpoint) : false;
+    }
+    [[nodiscard]] bool shares_process_ids(std::int64_t pid) const override {
+        return !runtime::is_in_inner_pid_namespace(pid);
     }
     [[nodiscard]] service::Process identify_process(std::int64_t pid) const override {
         const runtime::ProcessIdentity process = runtime::identify_process(pid);

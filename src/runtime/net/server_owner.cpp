@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstring>
+#include <expected>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
@@ -22,6 +24,7 @@ struct Answer {
     nlmsghdr head{};
     inet_diag_msg body{};
 };
+static_assert(sizeof(nlmsghdr) + sizeof(int) + sizeof(Question) >= sizeof(Answer));
 
 void put_address(const Endpoint& endpoint, __be32* address) {
     const std::size_t skipped = endpoint.is_v4() ? 12 : 0;
@@ -29,9 +32,9 @@ void put_address(const Endpoint& endpoint, __be32* address) {
 }
 
 /// The owner of the socket at `server` that is connected to `client`; without `client`, of the one
-/// that listens there.
-std::optional<uid_t> ask(int kernel, const Endpoint& server,
-                         const std::optional<Endpoint>& client) {
+/// that listens there. Otherwise an errno, which is ENOENT if there is no such socket.
+std::expected<uid_t, int> ask(int kernel, const Endpoint& server,
+                              const std::optional<Endpoint>& client) {
     Question question;
     question.head.nlmsg_len = sizeof question;
     question.head.nlmsg_type = SOCK_DIAG_BY_FAMILY;
@@ -47,13 +50,19 @@ std::optional<uid_t> ask(int kernel, const Endpoint& server,
         question.body.id.idiag_dport = htons(client->port);
         put_address(*client, question.body.id.idiag_dst);
     }
-    if (::send(kernel, &question, sizeof question, 0) != sizeof question) return std::nullopt;
+    if (::send(kernel, &question, sizeof question, 0) != sizeof question)
+        return std::unexpected(EIO);
     alignas(Answer) std::array<char, 4096> bytes{};
     const ssize_t size = ::recv(kernel, bytes.data(), bytes.size(), 0);
-    if (size < static_cast<ssize_t>(sizeof(Answer))) return std::nullopt;
+    // An error repeats the question, so it is no shorter than an answer.
+    if (size < static_cast<ssize_t>(sizeof(Answer))) return std::unexpected(EIO);
     Answer answer;
     std::memcpy(&answer, bytes.data(), sizeof answer);
-    if (answer.head.nlmsg_type != SOCK_DIAG_BY_FAMILY) return std::nullopt;
+    if (answer.head.nlmsg_type != SOCK_DIAG_BY_FAMILY) {
+        int negated = 0;
+        std::memcpy(&negated, bytes.data() + sizeof answer.head, sizeof negated);
+        return std::unexpected(answer.head.nlmsg_type == NLMSG_ERROR ? -negated : EIO);
+    }
     return answer.body.idiag_uid;
 }
 
@@ -66,14 +75,17 @@ std::optional<uid_t> server_owner(const Endpoint& server, const Endpoint& client
     if (!kernel.is_open()) return std::nullopt;
     const auto owner = ask(kernel.value(), server, client);
     // A connection that was not accepted yet belongs to 0.
-    if (owner && *owner != 0) return owner;
-    const auto listener = ask(kernel.value(), server, std::nullopt);
-    return listener ? listener : owner;
+    if (owner && *owner != 0) return *owner;
+    if (const auto listener = ask(kernel.value(), server, std::nullopt)) return *listener;
+    return owner ? std::optional(*owner) : std::nullopt;
 }
 
-bool is_listening(const Endpoint& server) {
+std::optional<bool> is_listening(const Endpoint& server) {
     const FileDescriptor kernel(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
-    return kernel.is_open() && ask(kernel.value(), server, std::nullopt);
+    if (!kernel.is_open()) return std::nullopt;
+    const auto owner = ask(kernel.value(), server, std::nullopt);
+    if (!owner && owner.error() != ENOENT) return std::nullopt;
+    return owner.has_value();
 }
 
 }  // namespace grapevine::runtime

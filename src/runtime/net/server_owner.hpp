@@ -14,7 +14,8 @@ namespace grapevine::runtime {
 /// connections to a container), and if the kernel does not support such questions (sock_diag(7)).
 [[nodiscard]] std::optional<uid_t> server_owner(const Endpoint& server, const Endpoint& client);
 
-/// Whether a program in our network namespace listens there with TCP, from the same data.
-[[nodiscard]] bool is_listening(const Endpoint& server);
+/// Whether a program in our network namespace listens there with TCP, from the same data. Empty if
+/// the kernel cannot be asked, as when this process has no free descriptor.
+[[nodiscard]] std::optional<bool> is_listening(const Endpoint& server);
 
 }  // namespace grapevine::runtime

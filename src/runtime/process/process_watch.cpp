@@ -1,5 +1,6 @@
 #include "runtime/process/process_watch.hpp"
 
+#include <algorithm>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
 #include <csignal>
@@ -60,6 +61,18 @@ ProcessIdentity identify_process(std::int64_t pid) {
     std::string boot;
     std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), boot);
     return {pid, read_process_stat(pid).started, std::move(boot)};
+}
+
+bool is_in_inner_pid_namespace(std::int64_t pid) {
+    // The line has one id for each namespace in which the process is visible; see proc(5).
+    const auto depth = [](const std::string& process) {
+        std::ifstream status(fmt::format("/proc/{}/status", process));
+        for (std::string line; std::getline(status, line);) {
+            if (line.starts_with("NSpid:")) return std::ranges::count(line, '\t');
+        }
+        return std::ptrdiff_t{0};
+    };
+    return depth(std::to_string(pid)) > depth("self");
 }
 
 struct ProcessWatch::State : std::enable_shared_from_this<State> {

@@ -22,6 +22,9 @@ struct ProcessIdentity {
 
 /// Of a process that runs now.
 ProcessIdentity identify_process(std::int64_t pid);
+/// Whether processes have other ids for that process than for us, as in a container. False if
+/// /proc hides it.
+[[nodiscard]] bool is_in_inner_pid_namespace(std::int64_t pid);
 
 /// Learns within a millisecond when a process ends that is not our child (pidfd_open, Linux 5.3).
 /// Without that call it checks every 100 ms. Then a process that /proc hides from us counts as
