@@ -446,6 +446,7 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
         flows_.emplace(id, Flow{Stream(id, first, start), Repair(id.publisher), kNever, now, {}})
             .first;
     flow->second.opened_at = now;
+    flow->second.known_when_opened = known;
     return &flow->second;
 }
 

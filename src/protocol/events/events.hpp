@@ -346,6 +346,7 @@ private:
         FeedDemand feed{};
         FeedTrial trial{};
         Instant opened_at{};
+        std::uint64_t known_when_opened = 0;  ///< The highest sequence.
         bool is_overtaken = false;  ///< Events of a later epoch were delivered while it was behind.
     };
     /// The worst report that we received about one stream of another publisher.

@@ -58,6 +58,8 @@ void Events::ask_for_frontier(MemberId member) {
 }
 
 void Events::watch_backlog(Instant now, Flow& flow) {
+    // A member that fetches the past after its start must not slow the present of the others.
+    if (flow.stream.highest() < flow.known_when_opened) return;
     const std::uint64_t missing = flow.stream.lacking();
     const std::size_t event_bytes = flow.mean_size.bytes().value_or(flow.event_bytes);
     // A member for which the publisher waits is at most one window and one event behind.
@@ -87,7 +89,8 @@ void Events::take(Instant now, MemberId from, const wire::EventPressure& pressur
     if (stream.publisher == self_) {
         const bool is_heard = pace_.heard(now, shortfall);
         ++(is_heard ? counters_.pressure_heard : counters_.pressure_ignored);
-        if (is_heard && window_.watched_count() > 0) window_.watch(shortfall.slowest);
+        if (is_heard && window_.watched_count() > 0)
+            window_.watch(shortfall.slowest, SendWindow::Reason::report);
         return;
     }
     if (from == spreader_->upstream(stream)) return;

@@ -1,6 +1,7 @@
 #include "protocol/events/send_window.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
@@ -34,8 +35,9 @@ void SendWindow::published(Instant now, std::uint64_t sequence, std::size_t byte
     if (is_half_full()) ask_at_ = std::max(ask_at_, now);
 }
 
-void SendWindow::watch(MemberId member) {
-    if (members_.size() < kWindowMembersMax) members_.try_emplace(member);
+void SendWindow::watch(MemberId member, Reason reason) {
+    if (members_.size() < kWindowMembersMax)
+        members_.try_emplace(member, Receiver{.is_on_trial = reason == Reason::sample});
 }
 
 void SendWindow::forget(MemberId member) {
@@ -45,8 +47,11 @@ void SendWindow::forget(MemberId member) {
 void SendWindow::confirmed(MemberId member, std::uint64_t sequence) {
     Receiver* const receiver = find_value(members_, member);
     if (receiver == nullptr) return;
-    receiver->confirmed = std::max(receiver->confirmed, sequence);
+    // This answer is late, or the member has crashed and fetches all events again.
+    if (sequence < receiver->confirmed) return;
+    receiver->confirmed = sequence;
     receiver->silence = {};
+    if (std::exchange(receiver->is_on_trial, false)) receiver->is_left_behind = true;
     if (sequence >= expected_) receiver->is_left_behind = false;
     slide();
 }

@@ -23,7 +23,8 @@ namespace grapevine::protocol {
 /// a dead, far or slow member does not delay the events of an ordinary day.
 ///
 /// A member is left behind if it does not answer for kSilence, or if the window is full and it
-/// still lacks an event after `Limits::lag`. It counts again when it has caught up.
+/// still lacks an event after `Limits::lag`. It counts again when it has caught up. A member that
+/// has just started, and fetches events from before the window, is left behind from the start.
 ///
 /// It sends nothing and chooses no members: `Events` does. Memory: kWindowMembersMax members, and
 /// 24 bytes for each event of the last `Limits::lag`.
@@ -45,8 +46,10 @@ public:
     void configure(const Limits& limits) { limits_ = limits; }
     /// Sequences rise.
     void published(Instant now, std::uint64_t sequence, std::size_t bytes, Size size = Size::large);
+    /// Why a member is watched: it was picked at random, or it has reported that it falls behind.
+    enum class Reason : std::uint8_t { sample, report };
     /// Does nothing at kWindowMembersMax.
-    void watch(MemberId member);
+    void watch(MemberId member, Reason reason = Reason::sample);
     void forget(MemberId member);
     /// `member` needs no event up to `sequence` any more.
     void confirmed(MemberId member, std::uint64_t sequence);
@@ -78,6 +81,7 @@ private:
         /// ask, or did not run, does not count against the member.
         Duration silence{};
         bool is_left_behind = false;
+        bool is_on_trial = false;  ///< Its first answer shows whether it has caught up.
     };
 
     [[nodiscard]] bool is_half_full() const { return bytes_ > limits_.bytes / 2; }

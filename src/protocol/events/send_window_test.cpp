@@ -62,6 +62,42 @@ TEST_F(SendWindowTest, a_member_that_answers_without_progress_is_left_behind_lat
     EXPECT_EQ(window.left_behind(now), 1U);
 }
 
+TEST_F(SendWindowTest, a_restarted_member_holds_nobody_back_until_it_has_caught_up) {
+    window.forget(kSlow);
+    window.published(now, 3, 1000);
+    window.watch(kSlow);
+    EXPECT_EQ(window.advance(window.deadline()).size(), 2U);
+    window.confirmed(kFast, 3);
+    window.confirmed(kSlow, 1);
+    EXPECT_FALSE(window.is_full());
+    window.published(now, 4, 1000);
+    EXPECT_EQ(window.advance(window.deadline()).size(), 2U);
+    window.confirmed(kSlow, 3);
+    window.confirmed(kFast, 4);
+    EXPECT_TRUE(window.is_full());
+}
+
+TEST_F(SendWindowTest, a_member_that_reports_a_backlog_holds_the_publisher_back) {
+    window.forget(kSlow);
+    window.published(now, 3, 1000);
+    window.watch(kSlow, SendWindow::Reason::report);
+    EXPECT_EQ(window.advance(window.deadline()).size(), 2U);
+    window.confirmed(kFast, 3);
+    window.confirmed(kSlow, 1);
+    EXPECT_TRUE(window.is_full());
+}
+
+TEST_F(SendWindowTest, a_member_that_has_lost_its_events_in_a_crash_counts_as_silent) {
+    window.confirmed(kSlow, 2);
+    window.published(now, 3, 1000);
+    window.confirmed(kFast, 3);
+    while (window.is_full()) {
+        ask();
+        window.confirmed(kSlow, 1);
+    }
+    EXPECT_LE(now, Instant(SendWindow::kSilence + 100ms));
+}
+
 TEST_F(SendWindowTest, a_stall_of_the_publisher_is_no_silence_of_others) {
     ask();
     EXPECT_EQ(window.advance(now + 10s).size(), 1U);
