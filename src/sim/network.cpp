@@ -81,6 +81,9 @@ void Network::inject(Moment now, Datagram datagram) {
 }
 
 bool Network::is_lost(const Flight& flight) {
+    if (const auto narrow = bytes_max_.find(flight.to);
+        narrow != bytes_max_.end() && flight.datagram.bytes.size() > narrow->second)
+        return true;
     if (random_.chance(config_.loss)) return true;
     if (flight.from == kNoHost) return random_.chance(inbound_loss_[flight.to]);
     return is_cut(flight.from, flight.to) || random_.chance(outbound_loss_[flight.from]) ||

@@ -97,6 +97,8 @@ public:
     /// Probability that a datagram to or from one host is lost, in addition to the general loss.
     void set_inbound_loss(HostIndex host, double loss);
     void set_outbound_loss(HostIndex host, double loss);
+    /// Larger datagrams to this host are lost from now on, as in a tunnel.
+    void narrow(HostIndex host, std::size_t bytes_max) { bytes_max_[host] = bytes_max; }
     /// Datagrams from `from` to `to` are lost until `heal`, also those in flight.
     void cut(const std::vector<HostIndex>& from, const std::vector<HostIndex>& to);
     /// Separates `island` from all other hosts, in both directions.
@@ -158,6 +160,7 @@ private:
     std::function<Duration(HostIndex, HostIndex)> distances_;
     std::function<void(HostIndex, HostIndex, std::size_t)> on_send_;
     std::function<void(HostIndex, HostIndex, ByteView)> on_datagram_;
+    std::map<HostIndex, std::size_t> bytes_max_;
     std::vector<double> inbound_loss_;
     std::vector<double> outbound_loss_;
     std::size_t recorded_max_ = 0;

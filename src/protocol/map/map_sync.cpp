@@ -147,7 +147,10 @@ void SharedMap::begin(MemberId peer) {
 void SharedMap::step() {
     const MemberId peer = exchange_->peer;
     for (wire::StateWant& want : exchange_->ranges.take_needs(kBudget)) {
-        if (!exchange_->first_need) exchange_->first_need = first_id_of(want);
+        if (!exchange_->first_need) {
+            exchange_->first_need = first_id_of(want);
+            if (exchange_->first_need) repairs_.asked(peer, *exchange_->first_need);
+        }
         outbox_.push(Send{peer, std::move(want)});
     }
     backlog_.set_found(exchange_->ranges.need_count());
@@ -177,13 +180,13 @@ void SharedMap::step() {
 
 bool SharedMap::note_progress(bool is_complete) {
     const Exchange& ended = *exchange_;
-    if (ended.first_need || ended.attempts > kAttempts) {
-        repairs_.attempted(moment_.now, ended.peer, ended.first_need);
-    } else if (is_complete) {
+    if ((ended.first_need && repairs_.awaited()) || ended.attempts > kAttempts) {
+        repairs_.attempted(moment_.now);
+    } else if (is_complete && !ended.first_need) {
         repairs_.agreed(ended.peer);
     }
     if (ended.attempts > kAttempts && ended.peer == joined_through_) joined_through_ = kNobody;
-    if (!is_complete || !ended.is_heard || repairs_.awaited()) return false;
+    if (!is_complete || !ended.is_heard || repairs_.is_retrying()) return false;
     return !ended.first_need || (fetching_ == 0 && ++complete_exchanges_ >= kCatchUpExchanges);
 }
 

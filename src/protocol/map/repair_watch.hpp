@@ -9,9 +9,9 @@
 
 namespace grapevine::protocol {
 
-/// Notices that comparisons of the map do not end a difference: one after the other asks for the
-/// same cell, or gets no answer. That happens on a path that carries pings and drops large
-/// datagrams.
+/// Notices that comparisons of the map do not end a difference: one after the other gets no answer,
+/// or not the first cell that it asks for. That happens on a path that carries pings and drops
+/// large datagrams. Which cell is the first, and which answer is too large, changes with writes.
 class RepairWatch {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(10);
@@ -19,33 +19,41 @@ public:
     /// After this time without an attempt, the difference has ended in another way.
     static constexpr Duration kMemory = std::chrono::seconds(15);
 
-    /// A comparison has ended. `cell`: the first that it asked for; nothing if it got no answer.
-    void attempted(Instant now, MemberId peer, std::optional<std::uint64_t> cell) {
-        if (attempts_ == 0 || cell != cell_ || now - last_ >= kMemory) {
+    /// A comparison asks for its first cell.
+    void asked(MemberId peer, std::uint64_t cell) {
+        peer_ = peer;
+        cell_ = cell;
+    }
+    /// A comparison has ended without an answer, or before its first cell has come.
+    void attempted(Instant now) {
+        if (attempts_ == 0 || now - last_ >= kMemory) {
             attempts_ = 0;
             first_ = now;
         }
         ++attempts_;
         last_ = now;
-        peer_ = peer;
-        cell_ = cell;
     }
     /// We lack nothing that this peer has. Another peer may be on our side of the faulty path.
     void agreed(MemberId peer) {
-        if (peer == peer_ || !cell_) attempts_ = 0;
+        if (peer == peer_ || !cell_) *this = {};
     }
-    /// The awaited cell has come, whether the map took it or not.
-    void arrived() { attempts_ = 0; }
+    /// The awaited cell has come, whether the map took it or not. Small cells also pass a faulty
+    /// path, so a report ends only with `agreed`.
+    void arrived() {
+        cell_.reset();
+        if (!has_lasted()) attempts_ = 0;
+    }
 
-    /// The cell that was asked for more than once.
-    [[nodiscard]] std::optional<std::uint64_t> awaited() const {
-        return attempts_ > 1 ? cell_ : std::nullopt;
-    }
-    [[nodiscard]] bool is_stuck(Instant now) const {
-        return attempts_ >= kAttemptsMin && last_ - first_ >= kPatience && now - last_ < kMemory;
-    }
+    [[nodiscard]] std::optional<std::uint64_t> awaited() const { return cell_; }
+    /// Several comparisons in a row have asked in vain.
+    [[nodiscard]] bool is_retrying() const { return attempts_ > 1 && cell_; }
+    [[nodiscard]] bool is_stuck(Instant now) const { return has_lasted() && now - last_ < kMemory; }
 
 private:
+    [[nodiscard]] bool has_lasted() const {
+        return attempts_ >= kAttemptsMin && last_ - first_ >= kPatience;
+    }
+
     std::uint64_t attempts_ = 0;
     Instant first_{};
     Instant last_{};
