@@ -132,7 +132,7 @@ class Keys(unittest.TestCase):
             self.ok(away.run("record", "set", "kept", "yes"))
             away.stop()
             eventually(lambda: self.overlay(driver)["members_left"] == 1)
-            self.ok(driver.run("keys", "rotate", "--wait"))
+            self.ok(driver.run("keys", "rotate", "--wait", "--without", identity))
             away.start()
             self.assertEqual(self.overlay(away)["members_alive"], 1)
             self.ok(away.run("join", self.ok(driver.run("invite")).strip(), "--timeout", 50))
@@ -153,6 +153,23 @@ class Keys(unittest.TestCase):
         self.assertEqual(code, 1)
         self.assertIn("another overlay named 'demo'", err)
         self.assertNotIn("remove", err)
+
+    def test_a_rotation_waits_for_a_stopped_host_but_not_for_one_that_is_gone(self):
+        self.make()
+        driver, rebooting, leaving = self.daemons[:3]
+        passing = self.start("--name", "passing", "--join", self.token, "--bind", "127.0.0.1:0",
+                             "--ephemeral", *NO_DEATHS)
+        self.ok(passing.run("service", "register", "web", "--port", 80))
+        self.ok(driver.run("service", "wait", "web"))
+        passing.stop()
+        self.ok(leaving.run("retire", "--self"))
+        rebooting.stop()
+        eventually(lambda: self.overlay(driver)["members_alive"] == 2)
+        code, _, err = driver.run("keys", "rotate", "--wait", "--timeout", "2s")
+        self.assertEqual(code, 5, err)
+        self.assertRegex(err, r"error: .*waiting for m1 \(left for [^,]*\): start it.*--without")
+        rebooting.start()
+        eventually(lambda: self.keys(driver)["is_complete"] and self.keys(rebooting)["held"] == [2])
 
     def test_wipes_in_the_name_of_an_operator_only(self):
         self.make("--operator", self.public)

@@ -46,6 +46,13 @@ std::string hindrances_of(const json::value& answer) {
     return text;
 }
 
+bool waits_for_absent_member(const json::value& answer) {
+    return std::ranges::any_of(items_at(answer, "members"), [](const json::value& member) {
+        const std::string step = text_at(member, "step");
+        return step != "done" && step != "waived" && text_at(member, "status") != "alive";
+    });
+}
+
 /// Members that lack the new key, and that the rotation does not wait for.
 std::string locked_out_of(const json::value& answer) {
     // The first stage adds the new key behind the one that seals.
@@ -201,9 +208,11 @@ private:
     Attempt<json::value> wait_for_end() {
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + *timeout;
-        for (;;) {
+        for (bool has_named = false;;) {
             json::value answer = GV_TRY(remote.get("/keys"));
             if (truth_at(answer, "is_complete")) return answer;
+            if (waits_for_absent_member(answer) && !std::exchange(has_named, true))
+                console.err << hindrances_of(answer) << std::flush;
             if (clock.now() >= end) {
                 std::string hindrances(trim(hindrances_of(answer), "\n"));
                 if (const std::size_t end = hindrances.find('\n'); end != std::string::npos)
@@ -229,8 +238,9 @@ void add_keys(Commands& commands) {
   grapevine keys status
 
 STEP is what a member has confirmed of the stage: done, behind (an earlier one) or silent. A
-rotation also waits for dead members, unless they are waived by `keys rotate --without NAME`. It
-does not wait for members that have left, and names them.)",
+rotation also waits for dead and stopped members, unless they are waived by
+`keys rotate --without NAME`. It does not wait for a stopped member that is ephemeral or
+retired.)",
                             "/keys", keys_page);
     family.add<KeysRotate>("rotate", "Give all members a new key, without an interruption.",
                            R"(Examples:

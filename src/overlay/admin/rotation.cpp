@@ -8,6 +8,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/mutant.hpp"
+#include "overlay/admission/entries.hpp"
 #include "protocol/find.hpp"
 #include "protocol/records/reserved_keys.hpp"
 #include "storage/limits.hpp"
@@ -26,6 +27,11 @@ bool has_id(const std::vector<crypto::OverlayKey>& keys, KeyId id) {
 
 bool has_secret(const std::vector<crypto::OverlayKey>& keys, const crypto::Secret<32>& secret) {
     return std::ranges::find(keys, secret, &crypto::OverlayKey::secret) != keys.end();
+}
+
+/// Also after `grapevine leave`, because such a host returns when its daemon starts again.
+bool is_expected_back(Instant now, const protocol::Node& node, MemberId member) {
+    return is_dispensable(node, now, member) != true;
 }
 
 }  // namespace
@@ -180,16 +186,20 @@ Rotation::Standing Rotation::standing_of(MemberId id, const protocol::Member* me
     return standing;
 }
 
-std::vector<Rotation::Standing> Rotation::standings(const protocol::Node& node) const {
+bool Rotation::lacks_new_key(const protocol::Node& node, MemberId member) const {
+    const auto state = state_of(node, member);
+    return plan_ && !(state && contains(state->holds, plan_->target));
+}
+
+std::vector<Rotation::Standing> Rotation::standings(Instant now, const protocol::Node& node) const {
     std::vector<Standing> standings;
     node.membership().for_each([&](const protocol::Member& member) {
         const MemberId id = member.record->member;
         if (id == node.membership().self()) return;
         Standing standing = standing_of(id, &member, node);
         if (member.status == wire::Status::left) {
-            if (!plan_ || (standing.state && contains(standing.state->holds, plan_->target)))
-                return;
-            standing.step = Step::waived;
+            if (!lacks_new_key(node, id)) return;
+            if (is_over() || !is_expected_back(now, node, id)) standing.step = Step::waived;
         }
         standings.push_back(std::move(standing));
     });
@@ -200,14 +210,16 @@ std::vector<Rotation::Standing> Rotation::standings(const protocol::Node& node) 
     return standings;
 }
 
-void Rotation::follow_members(const protocol::Node& node) {
+void Rotation::follow_members(Instant now, const protocol::Node& node) {
     const std::size_t before = image_.awaited.size();
     auto& awaited = image_.awaited;
     node.membership().for_each([&](const protocol::Member& member) {
         const MemberId id = member.record->member;
         const auto place = std::ranges::lower_bound(awaited, id);
         const bool is_listed = place != awaited.end() && *place == id;
-        const bool is_due = id != node.membership().self() && member.status != wire::Status::left;
+        const bool is_due = id != node.membership().self() &&
+                            (member.status != wire::Status::left ||
+                             (lacks_new_key(node, id) && is_expected_back(now, node, id)));
         if (is_listed && !is_due) awaited.erase(place);
         if (!is_listed && is_due && awaited.size() < kMembersMax) awaited.insert(place, id);
         has_image_changed_ |= is_listed != is_due;
@@ -219,15 +231,15 @@ void Rotation::forget(MemberId member) {
     if (std::erase(image_.awaited, member) > 0) has_image_changed_ = true;
 }
 
-bool Rotation::is_confirmed_by_all(const protocol::Node& node) const {
-    const auto all = standings(node);
+bool Rotation::is_confirmed_by_all(Instant now, const protocol::Node& node) const {
+    const auto all = standings(now, node);
     return std::ranges::all_of(all, [](const Standing& standing) {
         return standing.step == Step::done || standing.step == Step::waived;
     });
 }
 
-bool Rotation::do_the_living_use_it(const protocol::Node& node) const {
-    const auto all = standings(node);
+bool Rotation::do_the_living_use_it(Instant now, const protocol::Node& node) const {
+    const auto all = standings(now, node);
     return std::ranges::all_of(all, [this](const Standing& standing) {
         if (standing.member == nullptr || !standing.member->is_present()) return true;
         return standing.state && standing.state->uses == plan_->target;
@@ -282,7 +294,7 @@ void Rotation::drive(Instant now, const protocol::Node& node, std::vector<wire::
     image_.without = std::move(without);
     // A rotation that goes on still waits for the members that we knew before a restart.
     if (is_over()) image_.awaited.clear();
-    follow_members(node);
+    follow_members(now, node);
     has_image_changed_ = true;
     next_look_ = now;
 }
@@ -301,9 +313,9 @@ std::optional<wire::Notice> Rotation::look(Instant now, const protocol::Node& no
     let_go(now, node);
     std::optional<wire::Notice> next;
     if (image_.is_driving && plan_) {
-        follow_members(node);
+        follow_members(now, node);
         const bool is_early = GV_MUTANT(use_before_all_hold) && !is_over();
-        if (is_early || is_confirmed_by_all(node)) {
+        if (is_early || is_confirmed_by_all(now, node)) {
             const auto pending =
                 std::ranges::find(image_.pending, epoch_ + 1, &wire::Notice::epoch);
             if (pending == image_.pending.end()) {
@@ -322,7 +334,7 @@ std::optional<wire::Notice> Rotation::look(Instant now, const protocol::Node& no
 
 void Rotation::let_go(Instant now, const protocol::Node& node) {
     if (lingering_.empty()) return;
-    if (now < linger_until_ && !do_the_living_use_it(node)) return;
+    if (now < linger_until_ && !do_the_living_use_it(now, node)) return;
     lingering_.clear();
     linger_until_ = kNever;
     rebuild();

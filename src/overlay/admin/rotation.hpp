@@ -31,7 +31,8 @@ namespace grapevine::overlay {
 ///
 /// So two members at neighbouring stages always share a key that both can use. A member that is
 /// cut off confirms nothing, and the rotation waits for it: its old key is not removed. The
-/// rotation also waits for dead members that were not forgotten. A user who does not want to
+/// rotation also waits for dead members that were not forgotten, and for stopped ones that lack the
+/// new key and are expected back. A user who does not want to
 /// wait for a member forgets it, or names it in `without`, which holds until the next rotation.
 ///
 /// Source: the staged rotation of memberlist's key ring. There, an operator repeats the stages
@@ -116,9 +117,9 @@ public:
     /// `member` was forgotten: the rotation no longer waits for it.
     void forget(MemberId member);
 
-    /// All other members that have not been forgotten. Those that have left are waived, and are
-    /// listed only while they lack the new key.
-    [[nodiscard]] std::vector<Standing> standings(const protocol::Node& node) const;
+    /// All other members that have not been forgotten. Those that have left are listed only while
+    /// they lack the new key, and are waived if they are ephemeral or have left for good.
+    [[nodiscard]] std::vector<Standing> standings(Instant now, const protocol::Node& node) const;
     [[nodiscard]] static std::optional<KeyState> state_of(const protocol::Node& node,
                                                           MemberId member);
 
@@ -137,12 +138,13 @@ private:
     void rebuild();
     void retire(const crypto::OverlayKey& key);
     void stop_driving();
-    void follow_members(const protocol::Node& node);
+    void follow_members(Instant now, const protocol::Node& node);
     [[nodiscard]] Standing standing_of(MemberId id, const protocol::Member* member,
                                        const protocol::Node& node) const;
     void let_go(Instant now, const protocol::Node& node);
-    [[nodiscard]] bool is_confirmed_by_all(const protocol::Node& node) const;
-    [[nodiscard]] bool do_the_living_use_it(const protocol::Node& node) const;
+    [[nodiscard]] bool is_confirmed_by_all(Instant now, const protocol::Node& node) const;
+    [[nodiscard]] bool do_the_living_use_it(Instant now, const protocol::Node& node) const;
+    [[nodiscard]] bool lacks_new_key(const protocol::Node& node, MemberId member) const;
     [[nodiscard]] bool is_retired(const crypto::OverlayKey& key) const;
     [[nodiscard]] KeyId free_id() const;
 

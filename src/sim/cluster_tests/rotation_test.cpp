@@ -134,13 +134,32 @@ TEST(Rotations, do_not_take_the_old_key_from_one_who_is_away) {
     ASSERT_TRUE(world.rotate_keys(0));
     world.run_for(30s);
     EXPECT_EQ(world.overlay(0).rotation().plan()->stage, RingPlan::Stage::install);
-    const auto standings = world.overlay(0).rotation().standings(world.overlay(0).node());
+    const auto standings =
+        world.overlay(0).rotation().standings(world.clock(0), world.overlay(0).node());
     for (const Rotation::Standing& standing : standings) {
         const bool is_away = world.host_of(standing.id) == 5;
         EXPECT_EQ(standing.step, is_away ? Rotation::Step::unknown : Rotation::Step::done);
     }
     world.start(5);
     EXPECT_TRUE(run_and_publish(world, 20s, [&] { return is_rotated(world); }));
+}
+
+TEST(Rotations, wait_for_a_host_that_reboots_unless_it_is_named) {
+    for (const bool is_named : {true, false}) {
+        World world(world_config(5, protocol::Profile::fast, 1));
+        ASSERT_TRUE(start_and_converge(world));
+        world.leave(4);
+        world.run_for(3s);
+        ASSERT_TRUE(world.rotate_keys(0));
+        world.run_for(30s);
+        EXPECT_EQ(world.overlay(0).rotation().plan()->stage, RingPlan::Stage::install);
+        if (is_named) {
+            ASSERT_TRUE(world.rotate_keys(0, {.without = {world.member_of(4)}}));
+        } else {
+            world.start(4);
+        }
+        EXPECT_TRUE(run_and_publish(world, 40s, [&] { return is_rotated(world); })) << is_named;
+    }
 }
 
 TEST(Rotations, go_on_without_one_who_is_forgotten_or_named) {
@@ -163,7 +182,8 @@ TEST(Rotations, go_on_without_one_who_is_forgotten_or_named) {
 
 Rotation::Step step_of(const World& world, HostIndex viewer, HostIndex host) {
     const overlay::Overlay& overlay = world.overlay(viewer);
-    for (const Rotation::Standing& standing : overlay.rotation().standings(overlay.node())) {
+    for (const Rotation::Standing& standing :
+         overlay.rotation().standings(world.clock(viewer), overlay.node())) {
         if (world.host_of(standing.id) == host) return standing.step;
     }
     ADD_FAILURE() << "m" << viewer << " does not know m" << host;

@@ -117,7 +117,8 @@ control::KeysView AdminRequests::keys() const {
     view.is_driving = rotation.is_driving();
     view.overruled = numbers_of(rotation.overruled());
     view.is_complete = rotation.is_over() && (!rotation.plan() || rotation.ring().size() == 1);
-    for (const Rotation::Standing& standing : rotation.standings(overlay_.node())) {
+    for (const Rotation::Standing& standing :
+         rotation.standings(pump_.loop.now(), overlay_.node())) {
         control::KeysView::Member member;
         member.id = standing.id;
         if (standing.member != nullptr) {
@@ -172,7 +173,8 @@ Outcome<control::Decided<control::KeysView>> AdminRequests::rotate_keys(
 Outcome<MemberId> AdminRequests::find_awaited(const std::string& member) const {
     auto found = find_member(overlay_.node().membership(), member);
     if (found) return found;
-    for (const Rotation::Standing& standing : overlay_.rotation().standings(overlay_.node())) {
+    for (const Rotation::Standing& standing :
+         overlay_.rotation().standings(pump_.loop.now(), overlay_.node())) {
         if (id_text(standing.id) == member) return standing.id;
     }
     return found;
