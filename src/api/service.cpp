@@ -149,7 +149,7 @@ void Service::close_streams() {
 }
 
 void Service::reap_streams() {
-    std::erase_if(streams_, [](const auto& stream) { return stream->is_closed(); });
+    std::erase_if(streams_, [](const auto& stream) { return stream->can_be_freed(); });
 }
 
 void Service::reply_list(const CallPointer& call, std::string head, const std::string& tail,
@@ -176,7 +176,7 @@ Instant Service::deadline() const {
     Instant earliest = kNever;
     for (const auto& stream : streams_) {
         // A closed stream is freed at the next input, so request one now.
-        earliest = std::min(earliest, stream->is_closed() ? now_ : stream->heartbeat_at);
+        earliest = std::min(earliest, stream->can_be_freed() ? now_ : stream->heartbeat_at);
     }
     return earliest;
 }

@@ -77,6 +77,8 @@ public:
     void advance() override;
     [[nodiscard]] Duration heartbeat_period() const override { return kSessionHeartbeatPeriod; }
     void end(std::string_view reason) override;
+    /// A failed write closes the session before the sink reports the end, which a will needs.
+    [[nodiscard]] bool can_be_freed() const override { return is_closed_ && parts_.empty(); }
     [[nodiscard]] std::optional<control::ClientView> client() const override;
 
     control::ServiceOwner number = control::kUnknownOwner;  ///< Set by the service.

@@ -230,6 +230,13 @@ TEST_F(Wills, the_last_one_is_published_once_when_the_connection_ends) {
     EXPECT_EQ(published(), Texts{"second"});
 }
 
+TEST_F(Wills, one_is_published_if_a_write_notices_the_end_first) {
+    put_will("last");
+    stream->is_gone = true;
+    bench.api.advance(bench.api.deadline());
+    EXPECT_EQ(published(), Texts{"last"});
+}
+
 TEST_F(Wills, one_that_is_withdrawn_is_not_published) {
     put_will("first");
     bench.ask("DELETE", path + "parts/1");

@@ -28,6 +28,8 @@ public:
     /// Sends the reason, and closes.
     virtual void end(std::string_view reason) = 0;
     [[nodiscard]] bool is_closed() const { return is_closed_; }
+    /// The stream is closed, and has nothing left to do.
+    [[nodiscard]] virtual bool can_be_freed() const { return is_closed_; }
 
     /// Empty for a stream without an overlay.
     [[nodiscard]] const std::string& overlay() const { return overlay_; }
