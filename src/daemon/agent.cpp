@@ -585,9 +585,14 @@ private:
         if (consul_) consul_->stop();
         dns_.stop();
         xds_.reset();
-        if (api_) api_->close_streams();
         stop_timer_.emplace(loop_, [this] { loop_.stop(); });
         stop_timer_->arm(loop_.now() + kStopMax);
+        // Without other members, this is the subscribers' last chance to get an accepted event.
+        host_.flush_logs([this] { leave_overlays(); });
+    }
+
+    void leave_overlays() {
+        if (api_) api_->close_streams();
         host_.stop(ending_, [this] {
             // The last answers may not be written yet. A client that keeps its connection open
             // after its answer must not delay the restart.

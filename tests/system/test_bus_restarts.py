@@ -1,9 +1,12 @@
 """What subscribers and handlers see when daemons restart."""
 
+import concurrent.futures
 import contextlib
+import http.client
 import os
 import signal
 import unittest
+import uuid
 
 import pytest
 
@@ -96,6 +99,26 @@ class Restarts(unittest.TestCase):
         self.assertEqual(reasons(*workers, *watchers), {"events"})
 
     @pytest.mark.smoke
+    def test_a_lone_daemon_that_stops_delivers_what_it_has_accepted(self):
+        def publish_until_refused(accepted):
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                while daemon.publish("job", payload := uuid.uuid4().hex).status < 300:
+                    accepted.add(payload)
+
+        (daemon,) = self.group(1)
+        for _ in range(10):
+            follower, accepted = Follower(daemon, "topic=job"), set()
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                runs = [pool.submit(publish_until_refused, accepted) for _ in range(4)]
+                eventually(lambda so_far=accepted: len(so_far) >= 20)
+                daemon.stop()
+            for run in runs:
+                run.result()
+            follower.join()
+            follower.close()
+            self.assertEqual(accepted - set(follower.payloads()), set())
+            daemon.start()
+
     def test_a_handler_runs_for_a_job_that_no_daemon_has_any_more(self):
         for number in (signal.SIGTERM, signal.SIGKILL):
             one, two = self.group(2)

@@ -73,6 +73,8 @@ public:
     /// `overlay` has the value `configured`.
     [[nodiscard]] Outcome<std::string> served_overlay(std::string_view table,
                                                       const std::string& configured) const;
+    /// Calls `done` when the logs have all events that were published before this call.
+    void flush_logs(std::function<void()> done);
     /// Leaves every overlay, then calls `done`. Bounded as `OverlayPump::leave` is.
     void stop(service::Ending ending, std::function<void()> done);
 

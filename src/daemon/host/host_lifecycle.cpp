@@ -657,6 +657,20 @@ void Host::announce_restart(service::Ending ending) {
     }
 }
 
+void Host::flush_logs(std::function<void()> done) {
+    const auto missing = std::make_shared<std::size_t>(overlays_.size() + 1);
+    const auto one_is_done = [missing, done = std::move(done)] {
+        if (--*missing == 0) done();
+    };
+    // The answer of an overlay comes behind its earlier events. One that refuses has none.
+    for (const auto& [name, entry] : overlays_) {
+        on(
+            name, [](const control::Overlay&) { return true; },
+            [one_is_done](const Outcome<bool>&) { one_is_done(); });
+    }
+    one_is_done();
+}
+
 void Host::stop(service::Ending ending, std::function<void()> done) {
     const Farewell farewell = ending == service::Ending::daemon ? Farewell::brief : Farewell::yes;
     overlays_.stop();
