@@ -366,6 +366,11 @@ std::shared_ptr<void> EventLog::want(const std::vector<std::string>& topics) {
             }};
 }
 
+std::shared_ptr<void> EventLog::declare_too_large(const std::string& prefix) {
+    return {nullptr,
+            [all = too_large_, entry = too_large_->insert(prefix)](void*) { all->erase(entry); }};
+}
+
 std::vector<std::string> EventLog::wanted() const {
     std::vector<std::string> topics;
     std::ranges::unique_copy(readers_->topics, std::back_inserter(topics));

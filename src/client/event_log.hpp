@@ -99,6 +99,11 @@ public:
     [[nodiscard]] std::vector<std::string> wanted() const;
     [[nodiscard]] std::shared_ptr<void> declare_adapter() override { return adapters_; }
     [[nodiscard]] bool has_adapter() const { return adapters_.use_count() > 1; }
+    [[nodiscard]] std::shared_ptr<void> declare_too_large(const std::string& prefix) override;
+    /// With one entry for each reader.
+    [[nodiscard]] const std::multiset<std::string>& too_large_prefixes() const {
+        return *too_large_;
+    }
     /// Calls `changed` whenever `wanted` may have changed. There is one listener. It may read, but
     /// not append, or create or destroy handles.
     void on_want(std::function<void()> changed) { readers_->changed = std::move(changed); }
@@ -167,6 +172,8 @@ private:
     int waking_depth_ = 0;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();
     std::shared_ptr<void> adapters_ = std::make_shared<char>();  ///< Each adapter holds a copy.
+    std::shared_ptr<std::multiset<std::string>> too_large_ =
+        std::make_shared<std::multiset<std::string>>();
 };
 
 /// The entries of a run are copied up to this size, so that the protocol and the log can each reuse

@@ -7,6 +7,7 @@
 #include "base/mutant.hpp"
 #include "client/event_log.hpp"
 #include "client/event_run.hpp"
+#include "client/limits.hpp"
 #include "client/stream_break.hpp"
 
 namespace grapevine::client {
@@ -113,6 +114,13 @@ void LogReader::resume() {
 void LogReader::take_overrun() {
     const bool is_covered = !topics_.is_empty() && offset() >= log_->events_whole_from();
     if (!is_covered) log_->note_overrun(page_.missed);
+    if (!is_covered && !topics_.is_empty()) {
+        for (const control::Log::StreamTail& tail : log_->tails()) {
+            if (tail.first_offset >= offset() && tail.dropped >= tail.first &&
+                cursor_.passed(tail.last) == 0 && unmet_.size() < kCursorStreamsMax)
+                unmet_.try_emplace({tail.last.publisher, tail.last.epoch}, tail.first);
+        }
+    }
     cursor_.at.offset += page_.missed;
     // Some of the missed items can lie between those of the page.
     if (!page_.items.empty()) cursor_.at.offset = std::min(offset(), page_.items.front()->offset);
@@ -124,15 +132,23 @@ void LogReader::take_overrun() {
 /// reported again after each restart.
 void LogReader::pass_dropped_streams() {
     if (topics_.is_empty()) return;
-    for (const auto& [last, last_offset, dropped, seen_at] : log_->tails()) {
-        if (last_offset >= offset()) continue;
-        const std::uint64_t before = cursor_.pass(last);
-        if (before == 0) {
+    for (const control::Log::StreamTail& tail : log_->tails()) {
+        if (tail.offset >= offset()) continue;
+        const control::EventId& last = tail.last;
+        const std::uint64_t first = first_unread(last, cursor_.pass(last));
+        if (first == 0) {
             withhold(last, Position::due);
-        } else if (before < last.sequence) {
-            emit_gap(seen_at, {last.publisher, last.epoch, before + 1, last.sequence});
+        } else if (first <= last.sequence) {
+            emit_gap(tail.seen_at, {last.publisher, last.epoch, first, last.sequence});
         }
     }
+}
+
+std::uint64_t LogReader::first_unread(const control::EventId& id, std::uint64_t before) {
+    if (before != 0) return before + 1;
+    if (id.channel != 0) return 0;
+    const auto known = unmet_.extract({id.publisher, id.epoch});
+    return known ? known.mapped() : 0;
 }
 
 void LogReader::take(const LogItem& item) {
@@ -168,8 +184,10 @@ bool LogReader::take_together(const LogItem& item, const LogItem::Event& event) 
     constexpr std::uint32_t kBatchEventsMin = 4;
     id_ = {event.publisher, event.epoch, event.sequence, event.channel};
     const std::uint64_t before = cursor_.passed(id_);
-    if ((before != 0 && before + 1 != event.sequence) || event.existed_at < began_at_ ||
-        event.epoch == 0 || event.is_traced || !event.after.empty())
+    const bool follows = before == 0 ? !unmet_.contains({event.publisher, event.epoch})
+                                     : before + 1 == event.sequence;
+    if (!follows || event.existed_at < began_at_ || event.epoch == 0 || event.is_traced ||
+        !event.after.empty())
         return false;
     const SharedBatch& entries = event.entries;
     // Most entries have the topic of the one before.
@@ -212,11 +230,12 @@ void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {
     id_ = {std::move(id_.publisher), event.epoch, event.sequence, event.channel};
     const std::uint64_t before = cursor_.pass(id_);
     if (event.sequence <= before && !GV_MUTANT(repeat_after_restart)) return;
-    if (before != 0 && event.sequence > before + 1 && !is_older) {
+    const std::uint64_t first = first_unread(id_, before);
+    if (first != 0 && event.sequence > first && !is_older) {
         // A reader that stops after the gap must still get the event.
         cursor_.at.offset = item.offset;
         emit_gap(item.seen_at,
-                 {event.publisher, event.epoch, before + 1, event.sequence - 1, event.channel});
+                 {event.publisher, event.epoch, first, event.sequence - 1, event.channel});
         cursor_.at.offset = item.offset + 1;
     }
     if (!topics_.matches(event.topic())) return cursor_.hold_back(id_);

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -98,6 +99,9 @@ private:
     void resume();
     void take_overrun();
     void pass_dropped_streams();
+    /// The first sequence that the reader has not had in the stream of `id`, in which it had passed
+    /// `before`. 0 if that is unknown.
+    std::uint64_t first_unread(const control::EventId& id, std::uint64_t before);
     void take(const control::LogItem& item);
     void take_event(const control::LogItem& item, const control::LogItem::Event& event);
     void take_events(const control::LogItem& item, const control::LogItem::Event& event);
@@ -116,6 +120,9 @@ private:
     control::Log::Filter filter_;  ///< With sequences, of all topics: they count over all of them.
     TopicFilter topics_;           ///< Only with sequences.
     SessionCursor cursor_;
+    /// The first sequences of the streams that began among the items of an overrun, by publisher
+    /// and epoch. The cursor does not name them yet. At most kCursorStreamsMax.
+    std::map<std::pair<std::string, std::uint32_t>, std::uint64_t> unmet_;
     bool has_lost_position_ = false;
     Position position_ = Position::told;
     Instant began_at_ = Instant::min();  ///< If it began "now".

@@ -66,6 +66,18 @@ TEST_F(Readers, an_overrun_is_covered_if_no_unread_event_has_left_the_log) {
     EXPECT_EQ(read(open(cursor)), "missed;gap 2-2;");
 }
 
+TEST_F(Readers, an_overrun_names_the_events_of_streams_that_began_within_it) {
+    add(1);
+    const LogReader reader = open();
+    for (const std::uint32_t epoch : {2U, 3U}) {
+        add(5, {}, epoch);
+        add(6, {}, epoch);
+    }
+    log->expire(now += 1h);
+    add(7, {}, 3);
+    EXPECT_EQ(read(reader), "missed;gap 5-6;gap 5-6;7;");
+}
+
 TEST_F(Readers, a_late_return_after_a_restart_is_covered_if_it_has_had_what_is_gone) {
     add(1);
     add(2);

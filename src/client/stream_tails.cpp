@@ -39,6 +39,10 @@ void StreamTails::add(control::LogItem& item) {
     auto* const gap = std::get_if<control::LogItem::Gap>(&item.what);
     if (gap != nullptr && gap->kind != control::LogItem::Gap::Kind::lost)
         gap->first = tail.last + 1;
+    if (gap == nullptr && tail.first_offset == 0) {
+        tail.first = place->sequence + 1 - count_of(item);
+        tail.first_offset = item.offset;
+    }
     tail.last = std::max(tail.last, place->sequence);
     tail.offset = item.offset + count_of(item) - 1;
     tail.seen_at = item.seen_at;
@@ -85,7 +89,12 @@ std::vector<control::Log::StreamTail> StreamTails::list() const {
         if (tail.is_broken)
             all.push_back({break_of(publisher, epoch), tail.offset, 0, tail.seen_at});
         if (channel == 0 && tail.last > 0)
-            all.push_back({{publisher, epoch, tail.last}, tail.offset, tail.dropped, tail.seen_at});
+            all.push_back({{publisher, epoch, tail.last},
+                           tail.offset,
+                           tail.dropped,
+                           tail.seen_at,
+                           tail.first,
+                           tail.first_offset});
     }
     return all;
 }

@@ -34,6 +34,8 @@ private:
         std::uint64_t dropped = 0;
         WallTime seen_at;
         bool is_broken = false;
+        std::uint64_t first = 0;
+        std::uint64_t first_offset = 0;
     };
 
     void forget_idle();

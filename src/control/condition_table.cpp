@@ -169,6 +169,11 @@ constexpr ConditionRule kConditionRules[] = {
      "programs on this host read the service, and for 30 seconds this host has not reached the TCP "
      "port of an instance that its own daemon reports as working",
      "open the port in the firewall; on a host that need not reach it, set `slow_probe` to `off`"},
+    {ConditionKind::prefix_too_large, "prefix_too_large", Severity::warning,
+     ConditionScope::overlay,
+     "a program on this host follows a prefix with more than 10,000 keys or 4 MiB, so it gets no "
+     "changes",
+     "delete keys, or let the program follow a longer prefix"},
     {ConditionKind::register_crowded, "register_crowded", Severity::warning,
      ConditionScope::overlay,
      "the register of hosts is three quarters full; when it is full, no invitation admits a host",
@@ -252,8 +257,8 @@ constexpr ConditionRule kConditionRules[] = {
      ConditionScope::daemon, "a gRPC client has rejected an update; the text has its reason",
      "correct what its text names, or upgrade its gRPC library"},
     {ConditionKind::template_held, "template_held", Severity::warning, ConditionScope::client,
-     "a list has fewer instances than the template's minimum, or more than its maximum, so"
-     " the old file stays",
+     "a list is empty and keeps its last entries; or it is outside its `minimum` or `maximum`, so "
+     "the old file stays",
      "restore the instances, or change the bound"},
     {ConditionKind::template_failing, "template_failing", Severity::error, ConditionScope::client,
      "a file cannot be rendered or written, or its check or reload fails",

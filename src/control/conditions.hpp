@@ -52,6 +52,7 @@ enum class ConditionKind : std::uint8_t {
     policy_disputed,
     policy_unmatched,
     port_unreachable,
+    prefix_too_large,
     register_crowded,
     reload_failed,
     renderer_behind,

@@ -120,9 +120,11 @@ public:
     /// How far one publisher's stream has come in this log, by events and gaps.
     struct StreamTail {
         EventId last;
-        std::uint64_t offset = 0;   ///< Of its newest item.
-        std::uint64_t dropped = 0;  ///< The highest sequence that has left the log.
-        WallTime seen_at;           ///< Of its newest item.
+        std::uint64_t offset = 0;        ///< Of its newest item.
+        std::uint64_t dropped = 0;       ///< The highest sequence that has left the log.
+        WallTime seen_at;                ///< Of its newest item.
+        std::uint64_t first = 0;         ///< The sequence of the first event that this log has had.
+        std::uint64_t first_offset = 0;  ///< The offset of that event; 0 without one.
     };
 
     virtual ~Log() = default;
@@ -165,6 +167,11 @@ public:
     }
     /// Declares that a reader is the adapter of a web framework, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> declare_adapter() { return nullptr; }
+    /// Declares that a reader gets no changes of the keys that it follows, because they are too
+    /// many, until the handle is destroyed.
+    [[nodiscard]] virtual std::shared_ptr<void> declare_too_large(const std::string& /*prefix*/) {
+        return nullptr;
+    }
 };
 
 }  // namespace grapevine::control

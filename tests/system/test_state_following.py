@@ -44,6 +44,15 @@ class Following(unittest.TestCase):
         pages = map(json.loads, self.ok("state", "dump", "s").splitlines())
         self.assertEqual([each for page in pages for each in page["elements"]], elements)
 
+    def test_a_prefix_that_outgrows_the_limit_is_a_problem_until_it_shrinks(self) -> None:
+        self.ok("state", "put", "f/first", "1")
+        eventually(self.start(BINARY, "state", "watch", "f/", "--present"))
+        dump = "".join(f'{{"key":"f/{number}","value":""}}\n' for number in range(10_000))
+        self.daemon.ok("state", "load", stdin=dump)
+        eventually(lambda: "no changes of the keys below 'f/'" in self.daemon.run("status")[1])
+        self.ok("state", "delete", "f/first")
+        eventually(lambda: self.daemon.run("status")[0] == 0)
+
     def test_a_watch_begins_with_the_present_values_and_repeats_none(self) -> None:
         for key in ("f/a", "f/b", "f/c", "other"):
             self.ok("state", "put", key, "1")

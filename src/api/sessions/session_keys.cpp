@@ -182,10 +182,12 @@ std::string SessionKeys::item_of(const KeyReading& reading) {
     }
     if (reading.is_over_limit() || sizes_.size() > kFollowedKeysMax || bytes_ > kFollowedBytesMax) {
         copy_ = Copy::over_limit;
+        too_large_handle_ = log_->declare_too_large(filter_.state_prefixes.front());
         sizes_.clear();
         return stale_item(too_much_to_follow(filter_.state_prefixes.front()));
     }
     copy_ = Copy::current;
+    too_large_handle_.reset();
     sent_reason_.clear();
     if (!item.is_whole && item.removed.empty() && reading.found().empty()) return {};
     return session_item(encode_keys(item, reading));

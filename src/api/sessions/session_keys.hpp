@@ -55,6 +55,7 @@ private:
     control::Log::Filter filter_;  ///< Has the one prefix.
     std::function<void()> wake_;
     std::shared_ptr<void> change_handle_;
+    std::shared_ptr<void> too_large_handle_;  ///< For the condition `prefix_too_large`.
     std::uint64_t offset_;
     Copy copy_ = Copy::outdated;
     /// Too many keys are counted once in each `kHeartbeatPeriod`, however often they change.

@@ -306,6 +306,15 @@ std::vector<control::Condition> Host::find_conditions() const {
         if (auto loss =
                 entry.log ? entry.log->losses().condition(entry.log->now(), name) : std::nullopt)
             found.push_back(*std::move(loss));
+        if (entry.log && !entry.log->too_large_prefixes().empty()) {
+            found.push_back({control::ConditionKind::prefix_too_large,
+                             {name},
+                             fmt::format("a program gets no changes of the keys below '{}', "
+                                         "because they are too many or too large to follow",
+                                         *entry.log->too_large_prefixes().begin()),
+                             "delete keys, or let it follow a longer prefix; 'grapevine clients' "
+                             "on that host names the program"});
+        }
         if (!entry.services) continue;
         entry.services->add_conditions(found);
         std::ranges::move(loopback_conditions(name, *entry.services, network_.interfaces()),
