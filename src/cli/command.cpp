@@ -3,7 +3,10 @@
 #include <CLI/CLI.hpp>
 #include <cmath>
 #include <fmt/ranges.h>
+#include <limits>
 #include <ostream>
+
+#include "base/text.hpp"
 
 namespace grapevine::cli {
 
@@ -20,19 +23,35 @@ CLI::Validator as_path(const Console& console) {
     return CLI::Validator(expand, "");
 }
 
-/// The flags of settings separate labels by commas. Here a comma is part of the value.
+/// The flags of settings separate labels by commas. Here a comma or a blank is part of the value.
 CLI::Validator as_one_pair(const Console& console, const std::string& flag) {
     const auto warn = [&console, flag](const std::string& text) {
-        const std::size_t comma = text.find(',');
-        if (comma != std::string::npos && text.find('=', comma) != std::string::npos) {
+        const std::size_t separator = text.find_first_of(", ", text.find('='));
+        if (text.find('=', separator) != std::string::npos) {
             console.err << fmt::format(
-                "warning: '{}' is one KEY=VALUE with a comma in its value; for several, repeat "
+                "warning: '{}' is one KEY=VALUE with a {} in its value; for several, repeat "
                 "{}\n",
-                safe_text(text), flag);
+                safe_text(text), text[separator] == ',' ? "comma" : "blank", flag);
         }
         return std::string();
     };
     return CLI::Validator(warn, "");
+}
+
+/// The library would read 050 as octal, and -1 as the largest number without a sign.
+template <typename Integer>
+CLI::Validator as_decimal() {
+    const auto rewrite = [](std::string& text) {
+        const auto number = parse_number<Integer>(text.starts_with('+') ? text.substr(1) : text);
+        if (!number) {
+            return fmt::format("'{}' is not a whole number from {} to {}", safe_text(text),
+                               std::numeric_limits<Integer>::min(),
+                               std::numeric_limits<Integer>::max());
+        }
+        text = std::to_string(*number);
+        return std::string();
+    };
+    return CLI::Validator(rewrite, "");
 }
 
 void add_sentence(CLI::Option& option, const std::string& sentence) {
@@ -55,6 +74,9 @@ CLI::Option& Option<T>::declare(const Command& command, const std::string& usage
         CLI::Option* option = app.add_option(names, value_, help);
         const std::string kind = usage.substr(blank + 1);
         option->type_name(kind);
+        if (std::same_as<T, std::int64_t>) option->transform(as_decimal<std::int64_t>());
+        if (std::same_as<T, std::uint64_t> || std::same_as<T, std::optional<std::uint64_t>>)
+            option->transform(as_decimal<std::uint64_t>());
         if (kind == "KEY=VALUE") option->check(as_one_pair(command.console, names));
         if (!std::same_as<T, Texts> && (kind == "FILE" || kind == "FOLDER" || kind == "PATH"))
             option->transform(as_path(command.console));

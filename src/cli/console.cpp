@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/limits.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
 #include "runtime/files/user_files.hpp"
@@ -64,6 +65,20 @@ Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
     const std::string bytes = GV_TRY(read_whole(file, bytes_max, console));
     const std::string origin = file == "-" ? "standard input" : file;
     return std::string(GV_TRY(attempt(decode_text(bytes, origin))));
+}
+
+Attempt<std::string> read_argument(const std::string& argument, std::size_t bytes_max,
+                                   const Console& console) {
+    return argument == "-" ? read_whole(argument, bytes_max, console) : argument;
+}
+
+Attempt<std::string> read_line_argument(const std::string& argument, const Console& console) {
+    if (argument != "-") return argument;
+    // The daemon has lower limits for such values, and names them.
+    std::string text = GV_TRY(read_text(argument, kStateValueBytesMax, console));
+    if (text.ends_with('\n')) text.pop_back();
+    if (text.ends_with('\r')) text.pop_back();
+    return text;
 }
 
 Attempt<void> write_text(const std::string& file, const std::string& text) {

@@ -69,6 +69,13 @@ Attempt<std::string> read_whole(const std::string& file, std::size_t bytes_max,
 Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
                                const Console& console);
 
+/// The argument of a payload or a value, or at most `bytes_max` of standard input if it is "-".
+Attempt<std::string> read_argument(const std::string& argument, std::size_t bytes_max,
+                                   const Console& console);
+
+/// Like `read_argument`, for a value of one line: standard input loses its last line end.
+Attempt<std::string> read_line_argument(const std::string& argument, const Console& console);
+
 /// Replaces a file that everybody may read, such as a picture.
 Attempt<void> write_text(const std::string& file, const std::string& text);
 

@@ -159,7 +159,7 @@ TEST(DaemonCommands, a_subscription_prints_whole_cursors_and_ends_after_its_coun
 
 data: {"type":"event","cursor":"at:l-2,a:1","subscription":"events","payload":"one"}
 
-data: {"type":"gap","cursor":"at:l-3,b:6"}
+data: {"type":"missed","reason":"unknown_position","cursor":"at:l-3,b:6"}
 
 data: {"type":"paused","cursor":"at:l-4,a:1,b:7"}
 
@@ -175,11 +175,24 @@ data: {"type":"event","cursor":"at:l-6,a:3"}
         daemon, {"subscribe", "a.*", "--from", "oldest", "--count", "2", "--json", "-o", "demo"});
     EXPECT_EQ(outcome.code, 0) << outcome.err;
     EXPECT_EQ(outcome.out, R"({"type":"event","cursor":"at:l-2,a:1,b:3","payload":"one"}
-{"type":"gap","cursor":"at:l-3,b:6,a:1"}
+{"type":"missed","reason":"unknown_position","cursor":"at:l-3,b:6,a:1"}
 {"type":"event","cursor":"at:l-5,a:2,b:3"}
 )");
     EXPECT_EQ(daemon.asked().back().body,
               R"({"from":"oldest","topics":["a.*"],"cursor":"at:l-4,b:7,a:1"})");
+}
+
+TEST(DaemonCommands, a_subscription_with_a_count_fails_after_a_loss) {
+    for (const char* loss : {R"({"type":"gap"})", R"({"type":"missed","reason":"overrun"})"}) {
+        FakeDaemon daemon;
+        const std::string event = R"(data: {"type":"event","payload":"one"})";
+        daemon.on("POST /v1/overlays/demo/sessions", 200,
+                  fmt::format("{0}\n\ndata: {1}\n\n{0}\n\n", event, loss), "text/event-stream");
+        const Ended outcome = ask(daemon, {"subscribe", "--count", "2", "--lines", "-o", "demo"});
+        EXPECT_EQ(outcome.code, 1);
+        EXPECT_EQ(outcome.out, "one\n");
+        EXPECT_TRUE(outcome.err.contains("events were lost after 1 of 2")) << outcome.err;
+    }
 }
 
 TEST(DaemonCommands, an_overlay_that_is_removed_ends_the_subscription) {

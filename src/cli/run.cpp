@@ -1,6 +1,7 @@
 #include "cli/run.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <fmt/core.h>
 #include <memory>
 #include <ostream>
@@ -111,13 +112,24 @@ std::string cure_of_unknown_flag(const CLI::App& app, const std::string& flag,
     return "for a deadline, write --timeout; for other flags, " + see_help(app);
 }
 
-/// Finds unknown commands and long flags before the library parses: its own message would be about
-/// what is missing because of them.
-Attempt<void> check_names(CLI::App& root, const Texts& arguments) {
+/// `value`: what follows the flag.
+std::unexpected<Failure> no_such_flag(const CLI::App& app, const std::string& flag,
+                                      const std::string& value) {
+    std::string cure = cure_of_unknown_flag(app, flag, value);
+    if (cure == see_help(app) &&
+        std::ranges::any_of(app.get_options(), &CLI::Option::get_positional))
+        cure = "write -- before an argument that begins with a dash; for the flags, " + cure;
+    return fail(ExitCode::usage,
+                fmt::format("'{}' has no flag {}", path_of(app), shortened(safe_text(flag))), cure);
+}
+
+/// Finds unknown commands and flags before the library parses: its own message would be about what
+/// is missing because of them. Returns the last command that is named.
+Attempt<CLI::App*> check_names(CLI::App& root, const Texts& arguments) {
     CLI::App* app = &root;
     for (std::size_t index = 0; index < arguments.size(); ++index) {
         const std::string& word = arguments[index];
-        if (word == "--") return {};
+        if (word == "--") break;
         if (word.starts_with('-')) GV_TRY_VOID(check_not_of_consul(*app, word));
         if (word.starts_with("--")) {
             const std::size_t equals = word.find('=');
@@ -126,9 +138,7 @@ Attempt<void> check_names(CLI::App& root, const Texts& arguments) {
             if (option == nullptr) {
                 const std::string next = index + 1 < arguments.size() ? arguments[index + 1] : "";
                 const bool is_joined = equals != std::string::npos;
-                return fail(
-                    ExitCode::usage, fmt::format("'{}' has no flag {}", path_of(*app), flag),
-                    cure_of_unknown_flag(*app, flag, is_joined ? word.substr(equals + 1) : next));
+                return no_such_flag(*app, flag, is_joined ? word.substr(equals + 1) : next);
             }
             const bool is_next_a_flag =
                 index + 1 < arguments.size() && arguments[index + 1].starts_with("-");
@@ -139,11 +149,38 @@ Attempt<void> check_names(CLI::App& root, const Texts& arguments) {
             const CLI::Option* option = app->get_option_no_throw(word.substr(0, 2));
             const bool takes_value = option != nullptr && option->get_items_expected_max() > 0;
             if (takes_value && word.size() == 2) ++index;
+            // The library would show the help for the value -hello.
+            const bool is_flag = takes_value || (option != nullptr && word.size() == 2);
+            const bool is_argument = word[1] == ' ' || (word[1] >= '0' && word[1] <= '9');
+            if (!is_flag && !is_argument) return no_such_flag(*app, word, "");
         } else if (!commands_of(*app).empty()) {
             app = GV_TRY(find_command(*app, word));
         }
     }
-    return {};
+    return app;
+}
+
+/// The library splits "[a,b]" into a list, and ends a command at "++". It takes such a word as it
+/// is if this character stands before it.
+constexpr char kShield = '\1';
+
+/// Returns the arguments for the library. The options of `command` then remove the shields.
+Texts shielded(Texts arguments, CLI::App& command) {
+    for (std::string& word : arguments) {
+        if (word.starts_with('[') || word.starts_with(kShield) || word == "++")
+            word.insert(0, 1, kShield);
+    }
+    for (CLI::Option* option : command.get_options()) {
+        option->transform(
+            [](const std::string& word) { return word.substr(word.starts_with(kShield) ? 1 : 0); });
+    }
+    return arguments;
+}
+
+std::string message_of(const CLI::ParseError& error) {
+    std::string message = error.what();
+    std::erase(message, kShield);
+    return message;
 }
 
 /// The last command that was named.
@@ -172,6 +209,17 @@ std::string cure_of_missing(const CLI::App& app) {
         if (option->results().back() == option->get_default_str()) continue;
         return fmt::format("{} has taken '{}' as its value: write the name before the flags",
                            option->get_name(), option->results().back());
+    }
+    return see_help(app);
+}
+
+/// In `--meta a=1 b=2`, the second pair is an argument too many.
+std::string cure_of_extras(const CLI::App& app) {
+    const bool has_pair = std::ranges::any_of(
+        app.remaining(), [](const std::string& word) { return word.contains('='); });
+    for (const CLI::Option* option : app.get_options()) {
+        if (has_pair && option->count() > 0 && option->results().back().contains('='))
+            return fmt::format("write {} before each KEY=VALUE", option->get_name());
     }
     return see_help(app);
 }
@@ -227,7 +275,12 @@ public:
         if (!arguments.empty() && arguments.front() == "help") {
             return help(Texts(arguments.begin() + 1, arguments.end()));
         }
-        GV_TRY_VOID(check_names(root_, arguments));
+        CLI::App* const named = GV_TRY(check_names(root_, arguments));
+        return parse_checked(shielded(arguments, *named));
+    }
+
+private:
+    Attempt<std::unique_ptr<Command>> parse_checked(const Texts& arguments) {
         // The library reports by exceptions; they end here.
         try {
             root_.parse(Texts(arguments.rbegin(), arguments.rend()));
@@ -237,10 +290,12 @@ public:
             return show(std::string(version.what()) + "\n");
         } catch (const CLI::RequiredError& error) {
             // In `--seed ADDRESS NAME --json` the second word is the argument that seems missing.
-            if (limit_flags_to_one_value(selected(root_))) return parse(arguments);
+            if (limit_flags_to_one_value(selected(root_))) return parse_checked(arguments);
             return fail(ExitCode::usage, error.what(), cure_of_missing(selected(root_)));
+        } catch (const CLI::ExtrasError& error) {
+            return fail(ExitCode::usage, message_of(error), cure_of_extras(selected(root_)));
         } catch (const CLI::ParseError& error) {
-            return fail(ExitCode::usage, error.what(), see_help(selected(root_)));
+            return fail(ExitCode::usage, message_of(error), see_help(selected(root_)));
         }
         const auto command = all_.find(&selected(root_));
         if (command == all_.end()) return show(help_of(root_));
@@ -252,7 +307,6 @@ public:
         return std::move(command->second);
     }
 
-private:
     std::unique_ptr<Command> show(std::string_view text) {
         console_.out << text;
         return nullptr;

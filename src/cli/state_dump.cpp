@@ -6,8 +6,10 @@
 #include <unordered_map>
 
 #include "base/limits.hpp"
+#include "base/nearest.hpp"
 #include "base/text/encoding.hpp"
 #include "cli/json.hpp"
+#include "cli/views/text.hpp"
 #include "control/consul/flags.hpp"
 #include "daemon/dump_format.hpp"
 
@@ -75,7 +77,14 @@ private:
     Attempt<void> take(const json::value& entry) {
         const std::string key = text_at(entry, "key");
         const std::string_view type = type_of_dumped(entry);
+        if (const json::value& value = value_at(entry, "value");
+            !value.is_null() && !value.is_string()) {
+            return refuse("has a value that is no text",
+                          R"(put it in quotes, as in "value": "true")");
+        }
+        if (value_at(entry, "key") == "") return refuse("has an empty key", "give it a key");
         if (key.empty() || type.empty()) return refuse("is not an entry");
+        GV_TRY_VOID(check_fields(entry.get_object()));
         GV_TRY_VOID(check_size(entry, key));
         const std::int64_t end = number_at(entry, "expires_at_ms");
         if (key.starts_with(daemon::kAggregateKeys)) {
@@ -101,6 +110,21 @@ private:
             append(entry, key);
             const auto version = parse_number<std::uint64_t>(text_at(entry, "version"), 16);
             known->second = {type, Stamp(version.value_or(0)), dump_.parts.size() - 1};
+        }
+        return {};
+    }
+
+    Attempt<void> check_fields(const json::object& entry) const {
+        constexpr std::string_view kFields[] = {
+            "key",    "type",          "version", "value",    "value_base64",
+            "writer", "expires_at_ms", "count",   "elements", "element_count"};
+        for (const auto& field : entry) {
+            const std::string_view name = field.key();
+            if (std::ranges::count(kFields, name) > 0) continue;
+            return refuse(fmt::format("has the unknown field '{}'", shortened(safe_text(name))),
+                          name == "flags" ? "an export of Consul has base64 in its values; import "
+                                            "it through Consul's API, with: consul kv import"
+                                          : nearest_cure(name, kFields));
         }
         return {};
     }

@@ -11,7 +11,8 @@ struct Publish : OverlayCommand {
 
     TextOption topic{this, "topic TOPIC", "Such as deploy.started.", kRequired};
     Option<std::optional<std::string>> payload{
-        this, "payload PAYLOAD", "The payload; else it is read from --file or standard input."};
+        this, "payload PAYLOAD",
+        "The payload; without it, or with -, it is read from --file or standard input."};
     TextOption file{this, "-f,--file FILE", "Read the payload from this file.",
                     Excludes{"payload"}};
     ListOption after{this, "--after EVENT",
@@ -21,8 +22,10 @@ struct Publish : OverlayCommand {
                    "trace."};
     Flag is_by_lines{this, "--lines", "Publish each line of --file or standard input as an event."};
 
+    [[nodiscard]] bool has_payload() const { return payload->value_or("-") != "-"; }
+
     Attempt<void> publish_lines(const std::string& source) {
-        if (*payload || *is_traced || !after->empty()) {
+        if (has_payload() || *is_traced || !after->empty()) {
             return fail(ExitCode::usage, "--lines takes no PAYLOAD, --trace or --after",
                         "give the lines in --file or on standard input");
         }
@@ -35,7 +38,7 @@ struct Publish : OverlayCommand {
         const std::string source = file->empty() ? "-" : *file;
         if (*is_by_lines) return publish_lines(source);
         const std::string bytes =
-            *payload ? **payload : GV_TRY(read_bytes(source, kEventPayloadBytesMax, console));
+            has_payload() ? **payload : GV_TRY(read_bytes(source, kEventPayloadBytesMax, console));
         if (bytes.size() > kEventPayloadBytesMax) {
             return fail(ExitCode::failed,
                         fmt::format("the payload is longer than {} bytes", kEventPayloadBytesMax),

@@ -63,7 +63,7 @@ struct Query : OverlayCommand {
         this, "name NAME",
         "What to ask: version, keys, clock, config, reachability, or what applications answer.",
         kRequired};
-    TextOption payload{this, "--payload TEXT", "Sent with the question."};
+    TextOption payload{this, "--payload TEXT", "Sent with the question; - is standard input."};
     TextOption file{this, "--file FILE", "Read the payload from this file; - is standard input.",
                     Excludes{"--payload"}};
     ListOption filters{this, "--filter KEY=VALUE",
@@ -79,7 +79,8 @@ struct Query : OverlayCommand {
         json::object question{{"name", *name}, {"timeout_ms", timeout.ms()}};
         if (!filters->empty()) question["filter"] = json::array(filters->begin(), filters->end());
         const std::string bytes =
-            file->empty() ? *payload : GV_TRY(read_bytes(*file, kQueryPayloadBytesMax, console));
+            GV_TRY(file->empty() ? read_argument(*payload, kQueryPayloadBytesMax, console)
+                                 : read_bytes(*file, kQueryPayloadBytesMax, console));
         if (!bytes.empty()) question["payload_base64"] = to_base64(as_bytes(bytes));
 
         EventLines lines;

@@ -71,10 +71,11 @@ struct RecordGet : RecordCommand {
 struct RecordSet : RecordCommand {
     using RecordCommand::RecordCommand;
 
-    TextOption value{this, "value VALUE", "The value.", kRequired};
+    TextOption value{this, "value VALUE", "The value; - reads it from standard input.", kRequired};
 
     Attempt<void> run() override {
-        return print(GV_TRY(remote.send("PUT", path(), json::object{{"value", *value}})));
+        const std::string text = GV_TRY(read_line_argument(*value, console));
+        return print(GV_TRY(remote.send("PUT", path(), json::object{{"value", text}})));
     }
 };
 

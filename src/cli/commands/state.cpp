@@ -57,7 +57,7 @@ std::string state_table(const json::value& answer, const Paint& paint) {
 struct StateCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    TextOption key{this, "key KEY", "The key.", kRequired};
+    TextOption key{this, "key KEY", "The key.", kRequired, NotEmpty{}};
 
     [[nodiscard]] std::string path() const { return "/state/" + percent_encoded(*key); }
 };
@@ -70,7 +70,9 @@ struct StateGet : StateCommand {
         const json::value first = GV_TRY(remote.get(path()));
         return print(GV_TRY(with_all_elements(remote, first)),
                      [&](const json::value& entry, auto&) {
-                         return console.as_output(entry_text(entry)) + "\n";
+                         if (console.is_out_terminal || value_at(entry, "value_base64").is_null())
+                             return console.as_output(entry_text(entry)) + "\n";
+                         return bytes_at(entry, "value");
                      });
     }
 };
@@ -116,11 +118,12 @@ struct StatePut : StateCommand {
     TextOption version{this, "--version VERSION", "Only if the key has this version.", NotEmpty{}};
     Flag must_be_new{this, "--new", "Only if this daemon lacks the key. This is not a lock.",
                      Excludes{"--version"}};
+    Flag is_forced{this, "--force",
+                   "Below flags/, replace true or false by another kind of value."};
 
     Attempt<void> run() override {
         json::object body;
-        const std::string bytes =
-            *value == "-" ? GV_TRY(read_bytes("-", kStateValueBytesMax, console)) : *value;
+        const std::string bytes = GV_TRY(read_argument(*value, kStateValueBytesMax, console));
         if (utf8_prefix_bytes(bytes) == bytes.size()) {
             body["value"] = bytes;
         } else {
@@ -129,30 +132,27 @@ struct StatePut : StateCommand {
         if (ttl.is_given()) body["ttl_ms"] = ttl.ms();
         std::string target = path();
         if (*must_be_new || !version->empty()) add_query(target, "version", *version);
-        const bool ends_switch = key->starts_with("flags/") && !is_boolean(bytes) && has_boolean();
-        const json::value stored = GV_TRY(remote.send("PUT", target, body));
-        if (ends_switch) {
-            console.err << fmt::format(
-                "warning: '{}' was true or false, and programs that read it as a switch now get "
-                "their default; to switch it, put true or false\n",
-                safe_text(*key));
+        if (!*is_forced && key->starts_with("flags/") && !parse_boolean(bytes) && has_boolean()) {
+            return fail(ExitCode::failed,
+                        fmt::format("'{}' is a switch, and programs would use their default for "
+                                    "'{}'; nothing was written",
+                                    safe_text(*key), shortened(safe_text(bytes))),
+                        "put true or false; if it is no switch any more, add --force");
         }
-        return print(stored);
+        return print(GV_TRY(remote.send("PUT", target, body)));
     }
 
 private:
-    /// As the providers of OpenFeature read it.
-    static bool is_boolean(std::string_view text) {
-        const std::string word = to_lower(trim(text, " \t\r\n"));
-        return word == "true" || word == "false";
-    }
     /// False also if the daemon cannot tell, which must not prevent the write. This reads the
     /// history, because a starting daemon delays the read of a key that it lacks.
     bool has_boolean() {
         const auto history = remote.get(path() + "/history");
         if (!history) return false;
         const json::array& newest_first = items_at(*history, "versions");
-        return !newest_first.empty() && is_boolean(text_at(newest_first.front(), "value"));
+        if (newest_first.empty()) return false;
+        // 0 and 1 can be the values of a number.
+        const std::string last = text_at(newest_first.front(), "value");
+        return parse_boolean(last) && !parse_number<int>(trim(last, kBlanksAndLineEnds));
     }
 };
 

@@ -39,6 +39,11 @@ std::string line_of(std::string_view kind, const json::value& item, const Paint&
     return loss.empty() ? loss : paint(Style::bad, loss) + "\n";
 }
 
+/// Other notices only say that events may be lost, as after each restart of a lone daemon.
+bool is_certain_loss(std::string_view kind, const json::value& item) {
+    return kind == "gap" || (kind == "missed" && text_at(item, "reason") == "overrun");
+}
+
 struct Subscribe : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -52,7 +57,8 @@ struct Subscribe : OverlayCommand {
                     Preset{"now"},
                     Choices{"oldest", "now"},
                     Excludes{"--cursor"}};
-    NumberOption count{this, "-n,--count N", "End after so many events."};
+    NumberOption count{this, "-n,--count N",
+                       "End after so many events, or with an error after a loss."};
     Flag is_only_payloads{this, "--lines",
                           "Print only each payload and a line feed; notices go to standard error.",
                           Excludes{"--json"}};
@@ -65,7 +71,14 @@ struct Subscribe : OverlayCommand {
     [[nodiscard]] bool writes() const override { return false; }
     Attempt<void> run() override {
         const Duration time_max = timeout.ms() > 0 ? *timeout : Duration::max();
-        if (GV_TRY(follow_session(time_max))) return {};
+        const bool has_ended = GV_TRY(follow_session(time_max));
+        if (has_failed_) {
+            return fail(ExitCode::failed,
+                        fmt::format("events were lost after {} of {}", received_, *count),
+                        "read faster, or raise retention_bytes; without --count, the command goes "
+                        "on after a loss");
+        }
+        if (has_ended) return {};
         return fail(ExitCode::timed_out, fmt::format("{} of {} events arrived in {} s", received_,
                                                      *count, seconds_of(*timeout)));
     }
@@ -130,10 +143,12 @@ private:
             console.err << line_of(kind, item, console.err_paint()) << std::flush;
         }
         if (kind == "event") ++received_;
-        return *count == 0 || received_ < *count;
+        has_failed_ = *count > 0 && is_certain_loss(kind, item);
+        return !has_failed_ && (*count == 0 || received_ < *count);
     }
 
     std::uint64_t received_ = 0;
+    bool has_failed_ = false;
     bool is_protocol_checked_ = false;
 };
 

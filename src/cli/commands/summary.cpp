@@ -143,10 +143,11 @@ struct ValueCommand : OverlayCommand {
 struct SummarySet : ValueCommand {
     using ValueCommand::ValueCommand;
 
-    TextOption value{this, "value VALUE", "The value.", kRequired};
+    TextOption value{this, "value VALUE", "The value; - reads it from standard input.", kRequired};
 
     Attempt<void> run() override {
-        const auto answer = GV_TRY(remote.send("PUT", path(), json::object{{"value", *value}}));
+        const std::string text = GV_TRY(read_line_argument(*value, console));
+        const auto answer = GV_TRY(remote.send("PUT", path(), json::object{{"value", text}}));
         return print(answer, summary_page);
     }
 };

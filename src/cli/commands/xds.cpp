@@ -25,7 +25,8 @@ struct XdsBootstrap : DaemonCommand {
                 fmt::format("set xds.bind = \"{}\", and restart it", daemon::kUsualXdsAddress));
         }
         if (!Endpoint::parse(server)) {
-            return fail(ExitCode::usage, fmt::format("'{}' is not an address", safe_text(server)),
+            return fail(ExitCode::usage,
+                        fmt::format("'{}' is not an IP address with a port", safe_text(server)),
                         "write an IP address and a port, as in xds.bind");
         }
         console.out << xds_bootstrap(server, id->empty() ? "unnamed" : *id) << '\n';

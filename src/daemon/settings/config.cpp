@@ -200,7 +200,23 @@ private:
                 next.overlay = *overlay;
             }
             if (next.key->has_many_values()) next.texts = split_lists(next.texts);
+            if (next.key->type == KeyType::labels) check_separators(next);
             apply(next);
+        }
+    }
+
+    /// "rack=r1 dc=ams" would be one label, and the host would be in no datacenter.
+    void check_separators(const Assignment& labels) {
+        for (const std::string& label : labels.texts) {
+            const std::string_view value =
+                trim(std::string_view(label).substr(label.find('=') + 1));
+            if (value.find('=', value.find(' ')) == std::string_view::npos) continue;
+            refuse(labels.place, "",
+                   {Refusal::Code::invalid,
+                    fmt::format("'{}' has a blank between two labels", printable(label)),
+                    "write a comma, as in rack=r1,dc=ams; if it is one label, write it into the "
+                    "configuration file",
+                    ""});
         }
     }
 
@@ -236,7 +252,11 @@ private:
             if (key.where != Key::Where::only_in_file) variables.push_back(key.environment());
         }
         const std::vector<std::string_view> known(variables.begin(), variables.end());
-        const auto nearest = nearest_name(name, known);
+        // People leave out the table, as in GRAPEVINE_SEEDS.
+        const auto in_table = std::ranges::find_if(known, [&](std::string_view each) {
+            return each.ends_with(name.substr(name.find('_')));
+        });
+        const auto nearest = in_table != known.end() ? *in_table : nearest_name(name, known);
         if (!nearest) return;
         config_.warnings.push_back(fmt::format(
             "the environment variable {} is unknown; did you mean {}?", printable(name), *nearest));

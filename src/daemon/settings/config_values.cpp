@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cassert>
+#include <cctype>
 #include <charconv>
 #include <filesystem>
 #include <fmt/format.h>
@@ -183,6 +184,14 @@ std::string number_text(const control::Setting& key, std::int64_t value) {
 
 Outcome<void> check_address(const std::string& text) {
     if (Endpoint::parse(text)) return {};
+    const std::size_t colon = text.find(':');
+    if (colon != std::string::npos && std::isalpha(static_cast<unsigned char>(text[0])) != 0 &&
+        parse_number<std::uint16_t>(text.substr(colon + 1))) {
+        return refuse(
+            Refusal::Code::invalid,
+            fmt::format("'{}' is a name, and not an IP address", printable(text.substr(0, colon))),
+            fmt::format("write its address, such as 127.0.0.1{0} or [::1]{0}", text.substr(colon)));
+    }
     return refuse(Refusal::Code::invalid,
                   fmt::format("'{}' is not an address with a port", printable(text)),
                   "write one such as 127.0.0.1:9471 or [::]:9471; port 0 selects one");
