@@ -193,6 +193,29 @@ class LibraryTest < Minitest::Test
     assert_equal ['d0'], @client.members.map(&:name)
   end
 
+  def test_an_error_from_a_trap_does_not_repeat_the_interrupted_request
+    server = TCPServer.new('127.0.0.1', 0)
+    client = Grapevine::Client.new(url: "http://127.0.0.1:#{server.addr[1]}", overlay: 'test')
+    [Grapevine::Refused.new(503, {}), Grapevine::Unavailable.new('not sent')].each do |error|
+      previous = trap('USR1') { raise error }
+      daemon = Thread.new do
+        peer = server.accept
+        peer.gets("\r\n\r\n")
+        Process.kill('USR1', Process.pid)
+        peer.read # Ends when the client closes the connection.
+        peer.close
+        answer_once(server, 200)
+      end
+      assert_same error, assert_raises(error.class) { client.request(:post, 'events') }
+      assert_equal '200', client.request(:get, 'members')
+      daemon.join
+    ensure
+      trap('USR1', previous)
+    end
+  ensure
+    [client, server].each(&:close)
+  end
+
   def counts(name)
     @other.request(:get, "status/services/#{name}").values_at('available', 'crashed')
   end

@@ -11,6 +11,10 @@ module Grapevine
 
     Binary = Struct.new(:bytes) # A body that is not sent as JSON.
 
+    # A trap, Timeout or Thread#raise can raise any error in a call, also one of this library. So
+    # from the first written byte on, only the attempt's own `error` allows a repetition.
+    Attempt = Struct.new(:has_begun, :error)
+
     attr_reader :timeout
 
     def initialize(timeout: 30, logger: nil, **options)
@@ -40,8 +44,11 @@ module Grapevine
     def request(method, path, body = nil, deadline: self.deadline, waits_if_busy: true)
       has_new_token = false
       (0..).each do |failures|
-        return once(method, path, body, deadline:)
+        attempt = Attempt.new
+        return once(method, path, body, deadline:, attempt:)
       rescue Unavailable, Refused => e
+        raise if attempt.has_begun && !e.equal?(attempt.error)
+
         status = e.status if e.is_a?(Refused)
         raise Unavailable.new(e.message, sent: true) if status == UNKNOWN_OUTCOME
         raise if status == 429 && !waits_if_busy
@@ -63,20 +70,23 @@ module Grapevine
     end
 
     # Yields the connection after the head of a good answer. The block must read the body.
-    def exchange(method, path, body = nil, deadline: self.deadline, for_session: false)
+    def exchange(method, path, body = nil, deadline: self.deadline, for_session: false,
+                 attempt: Attempt.new)
       content, media_type = encode(body)
       path = "#{overlay_path(deadline)}/#{path}" unless path.start_with?('/')
       connection = check_out(for_session)
       connection.deadline = deadline
       connection.open(@discovery) unless connection.open?
+      attempt.has_begun = true
       status = connection.request(method, path, content, media_type)
       result = status < 300 ? yield(connection) : refusal_of(status, connection)
       is_complete = true
-      status < 300 ? result : raise(result)
+      status < 300 ? result : raise(attempt.error = result)
     rescue *Connection::ERRORS, JSON::ParserError => e
       sent = connection&.sent?
       check_open unless sent
-      raise Unavailable.new("no answer from the daemon: #{e.message[0, 200]}", sent: sent == true)
+      reason = "no answer from the daemon: #{e.message[0, 200]}"
+      raise(attempt.error = Unavailable.new(reason, sent: sent == true))
     ensure
       check_in(connection, is_complete) if connection
     end
