@@ -33,6 +33,10 @@ var (
 	errWrongType = errors.New("wrong type")
 	// The log shows only a short word or number, because any other value may be a secret.
 	harmless = regexp.MustCompile(`^([A-Za-z]{0,8}|[0-9.,-]{1,3})$`)
+	booleans = map[string]bool{
+		"true": true, "on": true, "yes": true, "1": true,
+		"false": false, "off": false, "no": false, "0": false,
+	}
 )
 
 // Provider reads the flag NAME from a local copy of the key prefix + NAME.
@@ -108,13 +112,13 @@ func (p *Provider) Shutdown() {
 	}
 }
 
-// BooleanEvaluation reads true or false, in any case of letters.
+// BooleanEvaluation reads true or false, on or off, yes or no, and 1 or 0, in any case of letters.
 func (p *Provider) BooleanEvaluation(
 	_ context.Context, flag string, fallback bool, _ of.FlattenedContext,
 ) of.BoolResolutionDetail {
 	value, detail := resolve(p, flag, fallback, "true or false", func(text string) (bool, error) {
-		word := strings.ToLower(strings.TrimSpace(text))
-		return word == "true", wrongTypeUnless(word == "true" || word == "false")
+		value, isBoolean := booleans[strings.ToLower(strings.TrimSpace(text))]
+		return value, wrongTypeUnless(isBoolean)
 	})
 	return of.BoolResolutionDetail{Value: value, ProviderResolutionDetail: detail}
 }

@@ -81,9 +81,7 @@ public final class GrapevineProvider extends EventProvider {
   @Override
   public ProviderEvaluation<Boolean> getBooleanEvaluation(
       String flag, Boolean fallback, EvaluationContext context) {
-    var words = Map.of("true", true, "false", false);
-    return resolve(
-        flag, fallback, "true or false", text -> words.get(text.strip().toLowerCase(Locale.ROOT)));
+    return resolve(flag, fallback, "true or false", text -> booleanOf(text.strip()));
   }
 
   @Override
@@ -163,6 +161,14 @@ public final class GrapevineProvider extends EventProvider {
     if (text != null) return text.startsWith("\uFEFF") ? text.substring(1) : text;
     if (entry.elements() == null) return String.valueOf(entry.count());
     return new Json(entry.elements()).toString();
+  }
+
+  private static Boolean booleanOf(String text) {
+    return switch (text.toLowerCase(Locale.ROOT)) {
+      case "true", "on", "yes", "1" -> true;
+      case "false", "off", "no", "0" -> false;
+      default -> null;
+    };
   }
 
   private static Integer integerOf(String text) {
