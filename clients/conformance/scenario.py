@@ -63,6 +63,8 @@ class Driver:
             return None
         if verb == "logged":
             return given["text"] in self.program.errors()
+        if verb == "log_matches":
+            return re.findall(given["pattern"], self.program.errors())
         # `begin` and `finish` let the world change during a call.
         if verb == "begin":
             return self.program.write(json.dumps(given))

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"sort"
+	"strings"
+	"sync"
 
 	"grapevine.example/grapevine/internal/oversize"
 )
@@ -22,6 +24,7 @@ type FollowedKeys struct {
 	saved    *savedCopy // Nil unless FollowSaved has made the copy.
 
 	toleratesOversize bool // A prefix above the daemon's limit begins with the saved copy.
+	outsideKeyWarning sync.Once
 }
 
 // Follow waits for the present keys that begin with prefix, and keeps them current until ctx ends.
@@ -122,8 +125,14 @@ func (k *FollowedKeys) awaitFirst(ctx context.Context) error {
 	return k.session.unavailable(err)
 }
 
-// Get returns nil for a missing key.
+// Get returns nil for a missing key. The first key outside the prefix is reported to OnError.
 func (k *FollowedKeys) Get(key string) (entry *Entry) {
+	if !strings.HasPrefix(key, k.prefix) {
+		k.outsideKeyWarning.Do(func() {
+			k.session.http.log.add(fmt.Errorf("the key '%s' is outside the followed prefix '%s'; "+
+				"give the whole key, such as '%[2]s%[1]s'", key, k.prefix))
+		})
+	}
 	k.read(func() { entry = k.current[key].clone() })
 	return entry
 }

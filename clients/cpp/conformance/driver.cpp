@@ -359,7 +359,8 @@ public:
         return error.was_sent ? "error: unknown outcome" : "error: unavailable";
     } catch (const Closed&) {
         return "error: closed";
-    } catch (const std::invalid_argument&) {
+    } catch (const std::invalid_argument& error) {
+        std::cerr << error.what() << '\n';
         return "error: invalid";
     }
 

@@ -23,6 +23,7 @@ auto contents_of(const Entry& entry) {
 }
 
 struct KeysPart : Part {
+    std::string prefix;
     std::map<std::string, Entry> current, reported;
     bool is_known = false;
     std::optional<Refused> problem;  // Why the daemon does not keep them current.
@@ -51,7 +52,7 @@ struct KeysPart : Part {
     bool wait_for_version(const std::string& key, const std::string& version,
                           const Deadline& until) {
         Lock lock(mutex);
-        if (!key.starts_with(Json(wanted.at("prefix")).text())) return true;
+        if (!key.starts_with(prefix)) return true;
         return changed.wait_until(lock, until.stop, until.at, [&] {
             const auto found = current.find(key);
             return is_stale() || version == (found == current.end() ? "" : found->second.version);
@@ -104,6 +105,7 @@ FollowedKeys Client::follow(const std::string& prefix) {
     auto& session = use<Session>(resource_);
     const Deadline deadline = session.deadline(limit_);
     const auto part = make_part<KeysPart>("keys", {{"prefix", prefix}});
+    part->prefix = prefix;
     session.add(part, limit_);
     Lock lock(part->mutex);
     part->wait(lock, deadline,
@@ -120,6 +122,11 @@ FollowedKeys Client::follow(const std::string& prefix) {
 
 std::optional<Entry> FollowedKeys::get(const std::string& key) const {
     auto& part = use<KeysPart>(resource_);
+    if (!key.starts_with(part.prefix)) {
+        throw std::invalid_argument("the key '" + key + "' is outside the followed prefix '" +
+                                    part.prefix + "'; give the whole key, such as '" + part.prefix +
+                                    key + "'");
+    }
     const Lock lock(part.mutex);
     const auto found = part.current.find(key);
     return found == part.current.end() ? std::nullopt : std::optional(found->second);

@@ -25,8 +25,14 @@ namespace Grapevine {
     /// <summary>True while the daemon does not keep the copy current.</summary>
     public bool IsStale => Error != null || source?.IsSilent != false;
 
-    /// <summary>Null for a missing key.</summary>
-    public Entry Get(string key) => Entry.Of(Find(current, key));
+    private string Prefix => (string)Wanted["prefix"] ?? "";
+
+    /// <summary>Null for a missing key; ArgumentException for one outside the prefix.</summary>
+    public Entry Get(string key) {
+      if (IsBelowPrefix(key)) return Entry.Of(Find(current, key));
+      throw new ArgumentException($"the key '{key}' is outside the followed prefix '{Prefix}'; "
+        + $"give the whole key, such as '{Prefix}{key}'");
+    }
 
     /// <summary>The value as UTF-8, or the fallback if the key has none.</summary>
     public string Text(string key, string fallback = "") =>
@@ -64,8 +70,7 @@ namespace Grapevine {
       var deadline = ofCaller.AtMost(OwnWriteMs);
       try {
         foreach (var copy in session.Copies) {
-          if (!key.StartsWith((string)copy.Wanted["prefix"] ?? "", StringComparison.Ordinal))
-            continue;
+          if (!copy.IsBelowPrefix(key)) continue;
           // Versions have no order, and the copy can skip one that was replaced.
           while (!await copy.AwaitVersion(key, version, deadline).ConfigureAwait(false))
             version = await LatestVersion(session.Http, key, deadline).ConfigureAwait(false);
@@ -105,6 +110,9 @@ namespace Grapevine {
 
     private static Json Find(EntriesByKey entries, string key) =>
       entries.TryGetValue(key, out var found) ? found : Json.Null;
+
+    private bool IsBelowPrefix(string key) =>
+      key?.StartsWith(Prefix, StringComparison.Ordinal) == true;
 
     private bool IsAnswered() =>
       Error != null || current != null || (problem != null && problem.Status != 503);

@@ -28,7 +28,9 @@ error_text({refused, #{status := Status, field := Field}}) ->
     string:trim(words(["error: refused", Status, Field]));
 error_text({unavailable, #{was_sent := true}}) -> <<"error: unknown outcome">>;
 error_text({unavailable, _}) -> <<"error: unavailable">>;
-error_text({invalid, _}) -> <<"error: invalid">>;
+error_text({invalid, Why}) ->
+    io:format(standard_error, "~ts~n", [Why]),
+    <<"error: invalid">>;
 error_text(no_instance) -> <<"error: no instance">>;
 error_text(closed) -> <<"error: closed">>.
 

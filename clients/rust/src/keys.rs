@@ -1,3 +1,4 @@
+use crate::background_log::log_later;
 use crate::error::{unavailable, Error, Refusal, Result};
 use crate::http::{call, escape};
 use crate::part::{Handle, Kind, Part};
@@ -23,6 +24,7 @@ pub struct Entries {
     reported: BTreeMap<String, Arc<Entry>>,
     is_known: bool,
     problem: Option<Refusal>, // Why the daemon does not keep them current.
+    has_logged_outside_key: bool,
 }
 
 impl Entries {
@@ -98,8 +100,17 @@ impl Client {
 }
 
 impl FollowedKeys {
+    /// The first key outside the prefix is logged as an error.
     pub fn get(&self, key: &str) -> Option<Arc<Entry>> {
-        self.0.part.lock().kind.current.get(key).cloned()
+        let Entries { prefix, current, has_logged_outside_key, .. } = &mut self.0.part.lock().kind;
+        if !key.starts_with(prefix.as_str()) && !std::mem::replace(has_logged_outside_key, true) {
+            log_later!(
+                Error,
+                "the key '{key}' is outside the followed prefix '{prefix}'; \
+                 give the whole key, such as '{prefix}{key}'"
+            );
+        }
+        current.get(key).cloned()
     }
 
     /// The value as UTF-8, or `default` if the key has none.

@@ -134,6 +134,7 @@ private:
 
 /// A copy of the keys below a prefix. Reads use whole keys, and do not wait.
 struct [[nodiscard]] FollowedKeys : Handle {
+    /// Throws std::invalid_argument for a key outside the prefix.
     std::optional<Entry> get(const std::string& key) const;
     /// The value, or `fallback` if the key has none.
     std::string text(const std::string& key, const std::string& fallback = "") const;

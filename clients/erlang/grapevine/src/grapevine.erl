@@ -442,7 +442,7 @@ follow(Client, Prefix) -> follow(Client, Prefix, #{}).
 %% of its items has the `changes' since the item before.
 -spec follow(client(), binary(), #{atom() => term()}) -> result(part()).
 follow(Client, Prefix, Options) ->
-    Kind = #{route => keys, keys => grapevine_keys:new()},
+    Kind = #{route => keys, keys => grapevine_keys:new(Prefix)},
     case add_part(Client, Kind, Options#{prefix => Prefix}) of
         {error, timeout} ->
             Text = "no keys have arrived; check that the daemon runs",
@@ -454,6 +454,7 @@ follow(Client, Prefix, Options) ->
 -spec followed(part()) -> result([entry()]).
 followed(Keys) -> grapevine_keys:entries(Keys).
 
+%% @doc A key outside the prefix is the error `invalid'.
 -spec followed(part(), binary()) -> result(entry()).
 followed(Keys, Key) when is_binary(Key) -> grapevine_keys:get(Keys, Key).
 
@@ -462,7 +463,7 @@ followed(Keys, Key) when is_binary(Key) -> grapevine_keys:get(Keys, Key).
 text(Keys, Key, Default) ->
     case followed(Keys, Key) of
         {ok, #{value := Value}} when is_binary(Value) -> {ok, Value};
-        {error, closed} = Closed -> Closed;
+        {error, Reason} when Reason =/= not_found -> {error, Reason};
         _ -> {ok, Default}
     end.
 

@@ -1,11 +1,11 @@
 %% @private
 %% Followed keys. The client's process writes them into its table, and callers read them there.
 %%
-%% The rows are `{{PartName, Key}, Entry}', and `{{PartName, stream}, Stream}' with the stream that
-%% keeps them current, or `none'.
+%% The rows are `{{PartName, Key}, Entry}', `{{PartName, prefix}, Prefix}', and
+%% `{{PartName, stream}, Stream}' with the stream that keeps them current, or `none'.
 -module(grapevine_keys).
 
--export([new/0, take/4, first/1, changes/1, delete/2, get/2, entries/1, is_current/1]).
+-export([new/1, take/4, first/1, changes/1, delete/2, get/2, entries/1, is_current/1]).
 -export([is_below/2, version/2]).
 -export_type([keys/0]).
 
@@ -13,13 +13,14 @@
 
 -type entries() :: #{binary() => grapevine:entry()}.
 -type keys() :: #{
+    prefix := term(),
     current := entries(), reported := entries(), first := none | ok | {error, grapevine:error()}
 }.
 
 %% In the client's process
 
--spec new() -> keys().
-new() -> #{current => #{}, reported => #{}, first => none}.
+-spec new(Prefix :: term()) -> keys().
+new(Prefix) -> #{prefix => Prefix, current => #{}, reported => #{}, first => none}.
 
 -spec take(map(), grapevine_list:stream() | none, grapevine:part(), keys()) -> keys().
 take(#{type := keys} = Item, Stream, {_, Table, Name}, #{current := Old} = Keys) ->
@@ -27,7 +28,7 @@ take(#{type := keys} = Item, Stream, {_, Table, Name}, #{current := Old} = Keys)
     Gone = if IsWhole -> maps:keys(Old) -- maps:keys(Changed); true -> Removed end,
     Rows = [{{Name, Key}, Entry} || {Key, Entry} <- maps:to_list(Changed)],
     lists:foreach(fun(Key) -> ets:delete(Table, {Name, Key}) end, Gone),
-    ets:insert(Table, [{{Name, stream}, Stream} | Rows]),
+    ets:insert(Table, [{{Name, stream}, Stream}, {{Name, prefix}, map_get(prefix, Keys)} | Rows]),
     Keys#{current := maps:merge(maps:without(Gone, Old), Changed), first := ok};
 take(#{type := stale, error := Error}, _, {_, Table, Name}, #{first := ok} = Keys) ->
     ?LOG_LATER(warning, "followed keys are stale: ~ts", [grapevine:format_error(Error)]),
@@ -61,7 +62,8 @@ changes(#{current := New, reported := Old} = Keys) ->
 
 -spec delete(grapevine:part(), keys()) -> ok.
 delete({_, Table, Name}, #{current := Current}) ->
-    lists:foreach(fun(Key) -> ets:delete(Table, {Name, Key}) end, [stream | maps:keys(Current)]).
+    Rows = [stream, prefix | maps:keys(Current)],
+    lists:foreach(fun(Key) -> ets:delete(Table, {Name, Key}) end, Rows).
 
 %% In any process
 
@@ -69,8 +71,23 @@ delete({_, Table, Name}, #{current := Current}) ->
 get(Part, Key) ->
     case read(Part, fun(Table, Name) -> ets:lookup(Table, {Name, Key}) end) of
         {[{_, Entry}], _} -> {ok, Entry};
-        {[], _} -> {error, not_found};
+        {[], _} -> {error, why_absent(Part, Key)};
         closed -> {error, closed}
+    end.
+
+why_absent(Part, Key) ->
+    case read(Part, fun(Table, Name) -> ets:lookup_element(Table, {Name, prefix}, 2) end) of
+        {Prefix, _} ->
+            case is_below(Key, Prefix) of
+                true -> not_found;
+                false ->
+                    grapevine_values:invalid(
+                        "the key '~ts' is outside the followed prefix '~ts'; "
+                        "give the whole key, such as '~ts~ts'",
+                        [Key, Prefix, Prefix, Key]
+                    )
+            end;
+        closed -> closed
     end.
 
 -spec entries(grapevine:part()) -> grapevine:result([grapevine:entry()]).

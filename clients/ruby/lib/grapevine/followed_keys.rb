@@ -18,7 +18,13 @@ module Grapevine
       session.finish(self) if link && !is_open
     end
 
-    def get(key) = current[key]
+    # Raises ArgumentError for a key outside the prefix.
+    def get(key)
+      return current[key] if below_prefix?(key)
+
+      raise ArgumentError, "the key '#{key}' is outside the followed prefix '#{prefix}'; " \
+                           "give the whole key, such as '#{prefix}#{key}'"
+    end
 
     # The value as UTF-8, or the default if the key has none.
     def text(key, default = '') = get(key)&.value&.then { Support.text(_1) } || default
@@ -39,7 +45,7 @@ module Grapevine
     # Waits briefly. Nil if that version is still to arrive. The version nil means a deletion.
     def wait_for_version(key, version) # :nodoc:
       @session.wait(Support.deadline(OWN_WRITE_CHECK_SECONDS)) do
-        !key.start_with?(@wanted['prefix'].to_s) || stale? || @current[key]&.version == version
+        !below_prefix?(key) || stale? || @current[key]&.version == version
       end
     end
 
@@ -53,6 +59,8 @@ module Grapevine
     private
 
     def shared_with_child? = true
+    def prefix = @wanted['prefix'].to_s
+    def below_prefix?(key) = key.to_s.b.start_with?(prefix.b)
 
     def wait_for_values(deadline)
       @session.add(self)

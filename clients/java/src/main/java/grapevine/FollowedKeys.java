@@ -35,7 +35,13 @@ public final class FollowedKeys extends Part {
     this.folder = folder;
   }
 
+  /** Throws IllegalArgumentException for a key outside the prefix. */
   public Optional<Entry> get(String key) {
+    if (!key.startsWith(prefix)) {
+      throw new IllegalArgumentException(
+          "the key '%s' is outside the followed prefix '%s'; give the whole key, such as '%s'"
+              .formatted(key, prefix, prefix + key));
+    }
     return Optional.ofNullable(current.get(key)).map(Entry::read);
   }
 

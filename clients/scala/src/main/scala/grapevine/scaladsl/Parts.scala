@@ -79,6 +79,7 @@ final class FollowedKeys private[scaladsl] (java: grapevine.FollowedKeys, thread
   // It is no Part, so that matches on that sealed class stay exhaustive.
   def close(): Future[Unit] = threads.waiting(java.close())
 
+  /** Throws IllegalArgumentException for a key outside the prefix. */
   def get(key: String): Option[Entry] = java.get(key).toScala.map(FromJava.entry)
 
   /** The value as UTF-8, or the default if the key has none. */
