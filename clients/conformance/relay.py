@@ -1,6 +1,7 @@
 """A proxy between one driver and its daemon, which counts connections and makes faults."""
 
 import contextlib
+import json
 import re
 import select
 import socket
@@ -43,7 +44,16 @@ class Relay(socketserver.ThreadingTCPServer):
         self.is_busy = False  # Once: answers a publish with 429.
         self.busy_until = 0.0
         self.is_in_doubt = False  # Once: answers the change of a key with 504.
+        self.stream: socket.socket | None = None  # The client's side of the latest stream.
+        self.subscription = ""  # The name of the latest one that was put.
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+
+    def send_item(self, fields: dict[str, Any]) -> None:
+        """Adds an item for the latest subscription to the stream, which must be quiet."""
+        assert self.stream
+        item = {"subscription": self.subscription, "cursor": "", **fields}
+        line = f"data: {json.dumps(item)}\n\n".encode()
+        self.stream.sendall(b"%x\r\n%s\r\n" % (len(line), line))
 
 
 class _Connection(socketserver.BaseRequestHandler):
@@ -77,6 +87,9 @@ class _Connection(socketserver.BaseRequestHandler):
             self.kind = "open_streams"
             relay.counts[self.kind] += 1
             relay.counts["streams"] += 1
+            relay.stream = self.request
+        if put := re.match(rb"PUT \S*/subscriptions/([^? ]+)", data):
+            relay.subscription = put[1].decode()
         relay.counts["batch_subscriptions"] += data.startswith(b"PUT") and b"batches=1" in data
         if b"/events HTTP" in data or b"/batches HTTP" in data:
             relay.counts["too_early"] += time.monotonic() < relay.busy_until

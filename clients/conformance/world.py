@@ -253,6 +253,14 @@ class World(contextlib.ExitStack):
     def cut(self, relay: str, after: str) -> None:
         self._relays[relay].cut_after = after.encode("latin-1")
 
+    def gap(self, relay: str, first: int, last: int) -> None:
+        """The size of a real gap depends on how the daemon stores events."""
+        item = {"type": "gap", "publisher": "p", "first": first, "last": last}
+        self._relays[relay].send_item(item)
+
+    def missed(self, relay: str) -> None:
+        self._relays[relay].send_item({"type": "missed", "reason": "unknown_position"})
+
     def busy(self, relay: str) -> None:
         self._relays[relay].is_busy = True
 

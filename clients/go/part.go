@@ -96,6 +96,9 @@ func (p *part) end(err error) {
 			p.err = err
 		}
 	})
+	if s, isSubscription := p.kind.(*Subscription); isSubscription {
+		s.losses.flush()
+	}
 	p.stop()
 }
 

@@ -32,6 +32,7 @@ type Subscription struct {
 	ended    chan struct{}
 	unread   []unreadItem // The daemon limits it.
 	position map[string]string
+	losses   lossLog
 
 	missedCause string
 }
@@ -56,6 +57,7 @@ func (c *Client) Subscribe(ctx context.Context, filter Filter) (*Subscription, e
 		asked:    make(chan chan string),
 		ended:    make(chan struct{}),
 		position: map[string]string{},
+		losses:   lossLog{log: &c.http.log, topics: filter.Topics},
 	}
 	s.pass(filter.Cursor)
 	if err := c.session.add(ctx, "subscriptions", &s.part, s); err != nil {
@@ -249,8 +251,12 @@ func (s *Subscription) take(wire *wireItem, line []byte) error {
 		return nil
 	}
 	item, err := wire.read(line)
-	if err == nil {
-		s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item, nil, wire.Cause})
+	if err != nil {
+		return err
 	}
-	return err
+	if gap, isGap := item.(Gap); isGap {
+		s.losses.add(gap)
+	}
+	s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item, nil, wire.Cause})
+	return nil
 }

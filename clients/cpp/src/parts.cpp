@@ -11,6 +11,8 @@ namespace {
 constexpr Duration kConfirmWaitMax(120'000);  // The daemon refuses a longer wait.
 constexpr Duration kUnconfirmedWait(1'000);   // Lookups learn of a change within half of this.
 constexpr Duration kAnswerGrace(2'000);       // What a busy daemon may need for an answer.
+// All libraries have this value: see "Losses" in clients/conformance/README.md.
+constexpr Duration kLossLineInterval(10'000);
 
 struct SubscriptionPart : Part {
     struct Unread {
@@ -23,7 +25,34 @@ struct SubscriptionPart : Part {
     std::deque<Unread> unread;  // The daemon limits it. The first one always has an item.
     StringMap position;
     bool is_from_oldest = false, lacks_start = false;
+    std::int64_t lost_count = 0;  // Lost events that no line has reported yet.
+    Clock::time_point next_loss_line_at{};
 
+    /// Returns the line for the log, or nothing if a thread logs it later.
+    std::string count_loss(std::int64_t count) {
+        const auto log_later = [this, due = Deadline{next_loss_line_at, life.get_token()}] {
+            due.sleep();  // Closing ends this wait, and joins the thread.
+            Lock lock(mutex);
+            const std::string line = pop_loss_line();
+            lock.unlock();
+            session->http.report(line);
+        };
+        const bool is_delayed =
+            lost_count > 0 || (Clock::now() < next_loss_line_at && spawn(log_later));
+        lost_count += count;
+        return is_delayed ? "" : pop_loss_line();
+    }
+    std::string pop_loss_line() {
+        std::string topics;
+        for (const std::string& each : Json(wanted.at("topics")).texts())
+            topics += (topics.empty() ? "" : ", ") + each;
+        next_loss_line_at = after(kLossLineInterval);
+        return "the subscription to '" + (topics.empty() ? ">" : topics) + "' has lost " +
+               std::to_string(std::exchange(lost_count, 0)) +
+               " event(s), counted over all topics: "
+               "the program has read too slowly, or a daemon was stopped or cut off; "
+               "read faster or raise retention_bytes, and read the present state again";
+    }
     void pass(std::string_view cursor) {
         while (!cursor.empty()) {
             const std::string_view entry = cursor.substr(0, cursor.find(','));
@@ -68,7 +97,7 @@ struct SubscriptionPart : Part {
     std::string take(const std::string& type, Json item) override {
         unread.push_back({type, item["cursor"].text(), read_item(type, item)});
         if (!unread.front().has_item()) pop();
-        return "";
+        return type == "gap" ? count_loss(item["last"].number() - item["first"].number() + 1) : "";
     }
     void take_batch(Json item, std::string_view entries) override {
         unread.push_back({"batch", "", {}, std::make_unique<ReceivedBatch>(item, entries)});

@@ -16,6 +16,7 @@ namespace Grapevine {
     /// <summary>Fails only for wrong options: the daemon need not run yet.</summary>
     public GrapevineClient(ClientOptions options = null) {
       session = new Session { Http = new Http(options ?? new ClientOptions()), Report = Report };
+      session.ReportLostEvents = ReportLostEvents;
       Lookups = new LookupTable(session);
       var routes = new EventRoutes(session);
       publishers = new Publishers { Routes = routes, Report = ReportLostEvents };

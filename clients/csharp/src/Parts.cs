@@ -62,6 +62,7 @@ namespace Grapevine {
   public sealed class Subscription : Part {
     private readonly Queue<StreamItem> unread = new Queue<StreamItem>(); // The daemon limits it.
     private readonly Dictionary<string, string> position = new Dictionary<string, string>();
+    private readonly LossLog losses;
     private ReceivedBatch batch; // Not null while a part of a batch has been read.
 
     internal Subscription(Filter filter) : base("subscriptions") {
@@ -76,6 +77,7 @@ namespace Grapevine {
         { "state", filter.Keys.ToArray() }, { "services", filter.Services.ToArray() },
         { "from", filter.FromOldest ? "oldest" : null },
       };
+      losses = new LossLog(filter.Topics.ToArray());
       Advance(filter.Cursor);
     }
 
@@ -113,7 +115,17 @@ namespace Grapevine {
       for (Item item; (item = await ReadAsync(token)) != null;) Received?.Invoke(this, item);
     }
 
-    internal override void Deliver(StreamItem item) => Watch.Update(() => unread.Enqueue(item));
+    internal override void Deliver(StreamItem item) {
+      if (item.Data["type"].Text == "gap")
+        losses.Add(item.Data["last"].Number - item.Data["first"].Number + 1, Session.Report);
+      Watch.Update(() => unread.Enqueue(item));
+    }
+
+    internal override void End(Exception reason) {
+      losses.Flush(Session.ReportLostEvents);
+      base.End(reason);
+    }
+
     internal override void Accept(Json answer) =>
       Watch.Update(() => Advance(position.Count == 0 ? answer["cursor"].Text : null));
 

@@ -27,6 +27,7 @@ namespace Grapevine {
 
     public Http Http { get; set; }
     public Action<Exception> Report { get; set; }
+    public Action<Exception> ReportLostEvents { get; set; } // For a program that may end next.
     public string Id { get; private set; } // Null while there is no stream.
     public Heartbeat Heartbeat { get; private set; } // Of the latest stream.
     public bool HasWaitingParts => hasPartsWithoutStream || lateParts > 0;

@@ -16,6 +16,7 @@ mod http;
 mod keys;
 mod link;
 mod lookup;
+mod loss_log;
 mod monitor;
 mod options;
 mod outbox;

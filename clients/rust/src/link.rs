@@ -168,6 +168,7 @@ impl Link {
         let slot = self.slots.get_mut(&name).filter(|slot| !slot.is_leaving)?;
         let is_registration = slot.part.as_ref()?.update(|part| {
             part.error = Some(Error::Closed);
+            part.kind.ended();
             part.route == "registrations"
         });
         (slot.is_leaving, slot.lookup) = (true, None);

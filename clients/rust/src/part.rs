@@ -13,6 +13,8 @@ pub trait Kind: Send + 'static {
     fn accepted(&mut self, _body: &Value, _answer: &Value) {}
     /// The daemon has refused the part, or the token.
     fn refused(&mut self) {}
+    /// The part was closed or refused, and gets no further item.
+    fn ended(&self) {}
     /// An attempt to open the stream has failed without a refusal.
     fn unreachable(&self) {}
     fn take(&mut self, item: &Value) -> Result<()>;

@@ -129,6 +129,7 @@ impl Session {
             (Err(no), part) => {
                 if let Some(part) = part {
                     part.lock().kind.refused();
+                    part.lock().kind.ended();
                     part.update(|it| it.error = Some(no.clone()));
                 }
                 let has_caller = matches!(link.slots.get(name), Some(slot) if slot.watchers > 0);

@@ -1,4 +1,5 @@
 use crate::batch::ReceivedBatch;
+use crate::loss_log::LossLog;
 use crate::part::{until_closed, Handle, Kind};
 use crate::{Client, Error, Filter, Item, Result};
 use serde::Deserialize;
@@ -26,6 +27,7 @@ struct Queue {
     filter: Value,
     unread: VecDeque<Unread>,           // The daemon limits their size.
     position: BTreeMap<String, String>, // The entries of the cursor, by their keys.
+    losses: LossLog,
 }
 
 impl Queue {
@@ -84,9 +86,16 @@ impl Kind for Queue {
     fn take(&mut self, wire: &Value) -> Result<()> {
         let [kind, cursor] = ["type", "cursor"].map(|key| wire[key].as_str().unwrap_or_default());
         let item = DELIVERED.contains(&kind).then(|| Item::deserialize(wire)).transpose()?;
+        if let Some(Item::Gap { first, last, .. }) = &item {
+            self.losses.add(last.saturating_sub(*first) + 1);
+        }
         let is_whole = matches!(kind, "position" | "paused");
         self.unread.push_back(Unread::Single(item, cursor.into(), is_whole));
         Ok(())
+    }
+
+    fn ended(&self) {
+        self.losses.flush();
     }
 
     fn take_batch(&mut self, batch: ReceivedBatch) {
@@ -106,7 +115,8 @@ impl Client {
         }
         filter["events"] = json!(is_named("topics") || !has_others);
         let cursor = filter.as_object_mut().and_then(|all| all.remove("cursor"));
-        let mut queue = Queue { filter, ..Queue::default() };
+        let losses = LossLog::new(&Vec::deserialize(&filter["topics"]).unwrap_or_default());
+        let mut queue = Queue { filter, losses, ..Queue::default() };
         queue.pass(cursor.as_ref().and_then(Value::as_str).unwrap_or_default());
         Handle::add(self, "subscriptions", queue).map(Subscription)
     }

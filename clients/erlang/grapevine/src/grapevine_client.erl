@@ -209,6 +209,7 @@ info({publisher, _, process, Pid, _}, State) ->
     State#state{publishers = lists:delete(Pid, State#state.publishers)};
 info({timeout, Timer, {wait, Name}}, State) ->
     update(Name, fun(Part) -> grapevine_part:expire(Timer, Part) end, State);
+info({flush_losses, Name}, State) -> update(Name, fun grapevine_losses:flush/1, State);
 info({stop_waiting, From}, State) -> stop_waiting(From, State);
 info({start_is_over, From}, #state{is_tried = false} = State) -> stop_waiting(From, State);
 info({load, Name}, State) -> load_saved(Name, State);

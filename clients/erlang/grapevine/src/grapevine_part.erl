@@ -21,7 +21,8 @@ new(Handle, Monitor, Given) ->
     Given#{
         handle => Handle, monitor => Monitor, unread => queue:new(), position => #{}, waiters => [],
         is_put => false, is_asked_to_end => false, is_removed => false, error => none,
-        is_leaving => false, is_deleted => false, count => -1
+        is_leaving => false, is_deleted => false, count => -1,
+        lost_count => 0, next_loss_line => grapevine_time:now_ms()
     }.
 
 %% `none': the daemon has the part, or must not get it now.
@@ -48,6 +49,8 @@ report(Health, #{wanted := Wanted} = Part) ->
 
 -spec take(map(), part()) -> part().
 take(#{type := batch, items := Items}, Part) -> lists:foldl(fun take/2, Part, Items);
+take(#{type := gap, first := First, last := Last} = Item, #{unread := Unread} = Part) ->
+    grapevine_losses:add(Last - First + 1, Part#{unread := queue:in(Item, Unread)});
 take(Item, #{route := subscriptions, unread := Unread} = Part) ->
     Part#{unread := queue:in(Item, Unread)};
 take(#{type := instances, instances := Chosen} = Item, Part) ->
@@ -153,5 +156,5 @@ cursor(#{position := Position}) -> iolist_to_binary(lists:join($,, maps:values(P
 finish(Error, Informed, #{error := none, owner := Owner, handle := Handle} = Part) ->
     [reply(Waiter, {error, Error}) || Waiter <- map_get(waiters, Part)],
     _ = [Owner ! {grapevine_closed, Handle, Error} || Owner =/= Informed],
-    Part#{error := Error, waiters := [], unread := queue:new()};
+    grapevine_losses:flush(Part#{error := Error, waiters := [], unread := queue:new()});
 finish(_, _, Part) -> Part.

@@ -125,6 +125,7 @@ module Grapevine
     end
 
     def log(message) = @log.add(message)
+    def log_later(message) = @log.add_later(message)
     def flush_log = @log.flush
     def log_once(subject, message) = @logged.add?(subject) && log(message)
 

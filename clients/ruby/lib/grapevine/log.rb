@@ -14,9 +14,10 @@ module Grapevine
       @thread = nil
     end
 
-    def add(line)
-      return write(line) unless Support.own_thread?
+    def add(line) = Support.own_thread? ? add_later(line) : write(line)
 
+    # For a caller that holds a lock.
+    def add_later(line)
       @lock.synchronize do
         line = 'the logger is too slow, so lines are dropped' if @lines.size == LINES_MAX
         @lines << line if @lines.size <= LINES_MAX

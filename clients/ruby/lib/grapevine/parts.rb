@@ -125,6 +125,7 @@ module Grapevine
       super(session, wanted.except(:cursor))
       @unread = [] # The daemon limits it.
       @position = {}
+      @losses = new_loss_log
       advance(wanted[:cursor])
     end
 
@@ -160,8 +161,16 @@ module Grapevine
       end
     end
 
+    def flush_losses = @losses.flush # :nodoc:
+
+    def finish(reason) # :nodoc:
+      flush_losses
+      super
+    end
+
     def continue_in_child # :nodoc:
       @changed = @awaits_cursor = nil
+      @losses = new_loss_log # The parent logs the earlier losses.
       super
     end
 
@@ -174,7 +183,12 @@ module Grapevine
     def unread? = !@unread.empty? && !@awaits_cursor
 
     def shared_with_child? = true
-    def handle(item) = @unread << item
+    def new_loss_log = LossLog.new(@session.http, @wanted['topics'])
+
+    def handle(item)
+      @losses.add(item['last'] - item['first'] + 1) if item['type'] == 'gap'
+      @unread << item
+    end
 
     def body
       return unless @unread.empty?

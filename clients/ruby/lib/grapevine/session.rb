@@ -149,6 +149,7 @@ module Grapevine
       lambda do
         wait_for_deletions(parts, deadline)
         @publishers.each(&:wait_for_answers)
+        @parts.values.grep(Subscription).each(&:flush_losses)
         http.flush_log
       end
     end

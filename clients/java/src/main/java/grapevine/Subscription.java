@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 public final class Subscription extends Part {
   private final Queue<Unread> unread = new ArrayDeque<>(); // The daemon limits it.
   private final Map<String, String> position = new HashMap<>();
+  private final LossLog losses;
   private boolean isCursorPending; // Items can overtake the answer that has the first cursor.
   private volatile String missedCause = "";
   private ReceivedBatch batch; // Not null while a part of a batch has been read.
@@ -24,6 +25,8 @@ public final class Subscription extends Part {
 
   Subscription(Session session, Filter filter) {
     super(session, "subscriptions", filter.body());
+    var topics = new Json(wanted).each("topics");
+    losses = new LossLog(session.http.deadline, topics.map(Json::text).toList());
     pass(filter.cursor);
   }
 
@@ -160,8 +163,15 @@ public final class Subscription extends Part {
     }
   }
 
+  @Override
+  void end(GrapevineException reason) {
+    losses.flush();
+    super.end(reason);
+  }
+
   /** Only an item "batch" has events. */
   void take(Json item, EventBatch events) {
+    if (item.text("type").equals("gap")) losses.add(item.as(Item.Gap.class));
     unread.add(new Unread(item, events));
   }
 }
