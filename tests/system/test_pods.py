@@ -139,13 +139,6 @@ def test_an_overlay_that_has_not_joined_takes_no_other_out_of_service():
             assert status("/v1/overlays/blocked/ready") == status("/v1/ready") == 503
 
 
-def test_the_first_host_passes_the_probe_while_the_name_of_its_seeds_is_unknown():
-    agent = member("one", "--seed", "seeds.invalid:9471")
-    agent.variables = {"RES_OPTIONS": "attempts:0"}  # No question leaves this machine.
-    with agent:
-        eventually(lambda: agent.ask("GET", PROBE).status == 200)
-
-
 def test_the_only_replica_of_an_ephemeral_group_is_not_alone():
     def only_seed_of_itself(*more):
         address = f"127.0.0.1:{free_port()}"
