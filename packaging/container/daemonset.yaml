@@ -2,6 +2,9 @@
 #
 # Each environment is an overlay with an entry in the Secret `grapevine`, whose value is its key:
 # `keys` for the first one, prod, and NAME.PORT, such as `staging.9472`, for each further one.
+#
+# If your cluster has another domain, replace cluster.local. The name of the seeds ends with a dot,
+# so that its lookup never depends on a name server outside the cluster.
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
@@ -80,6 +83,12 @@ spec:
             - sh
             - -ec
             - |
+              # With a wrong domain, the seeds have no name, and each daemon would start alone.
+              domain=`busybox grep -o ' svc\.[^ ]*[^ .]' /etc/resolv.conf | busybox head -n 1`
+              case $SEEDS in
+                *"${domain# }.") ;;
+                *) echo "write the domain ${domain# svc.} into the manifest" >&2; exit 1 ;;
+              esac
               cd /secret
               umask 077
               for entry in *; do
@@ -91,12 +100,15 @@ spec:
                 keys=`busybox cat "$entry"`
                 echo "[overlay.'${entry%.*}']"
                 echo "bind = '$NODE_IP:${entry##*.}'"
-                echo "seeds = ['grapevine-seeds:${entry##*.}']"
+                echo "seeds = ['$SEEDS:${entry##*.}']"
                 echo "keys = ['$keys']" | busybox sed "s/,/', '/g"
               done > /etc/grapevine/grapevine.toml
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: SEEDS, value: "grapevine-seeds.$(POD_NAMESPACE).svc.cluster.local."}
           securityContext: &restricted
             runAsUser: 9471
             runAsGroup: 9470
@@ -114,13 +126,16 @@ spec:
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: POD_NETWORK
               valueFrom: {configMapKeyRef: {name: grapevine, key: pod-network}}
             - name: GRAPEVINE_OVERLAY_KEYS
               valueFrom: {secretKeyRef: {name: grapevine, key: keys}}
             - {name: GRAPEVINE_OVERLAY_NAME, value: prod}
             - {name: GRAPEVINE_OVERLAY_BIND, value: "$(NODE_IP):9471"}
-            - {name: GRAPEVINE_OVERLAY_SEEDS, value: "grapevine-seeds:9471"}
+            - name: GRAPEVINE_OVERLAY_SEEDS
+              value: grapevine-seeds.$(POD_NAMESPACE).svc.cluster.local.:9471
             - {name: GRAPEVINE_HTTP_SOCKET, value: /run/grapevine/api.sock}
             - {name: GRAPEVINE_HTTP_SOCKET_GROUP, value: "9470"}
             - {name: GRAPEVINE_HTTP_SOCKET_ADMINS, value: container}

@@ -5,6 +5,7 @@ Their network has no way out, so no image comes from a registry. cluster_machine
 
 import contextlib
 import functools
+import json
 import os
 import secrets
 import shlex
@@ -182,6 +183,18 @@ class Site(contextlib.ExitStack):
             self.nodes[name].wait_for_boot()
             self.shows(f"kubectl get node {name} -o jsonpath='{{.status.conditions[-1].reason}}"
                        "{.spec.taints}'", "KubeletReady")
+
+    def add_volume(self) -> None:
+        """Stands in for a storage class: one empty volume for the next claim, on any node."""
+        folder = Path(tempfile.mkdtemp(prefix="volume-", dir=self.folder))
+        folder.chmod(0o755)
+        nodes = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}
+        volume = {"apiVersion": "v1", "kind": "PersistentVolume",
+                  "metadata": {"generateName": "volume-"},
+                  "spec": {"local": {"path": str(folder)}, "capacity": {"storage": "1Gi"},
+                           "accessModes": ["ReadWriteOnce"],
+                           "nodeAffinity": {"required": {"nodeSelectorTerms": [nodes]}}}}
+        self.run(f"echo '{json.dumps(volume)}' | kubectl create -f -")
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*self.enter, "bash", "-eo", "pipefail", "-c", script], text=True,

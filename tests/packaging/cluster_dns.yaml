@@ -1,4 +1,5 @@
 # The DNS of cluster.py. It forwards nowhere, and caches for as long as usual clusters do.
+# Names outside the cluster fail as if the upstream server were down, which no recipe may notice.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: coredns}
@@ -6,7 +7,7 @@ data:
   Corefile: |
     .:53 {
         template ANY ANY {
-            rcode NXDOMAIN
+            rcode SERVFAIL
         }
     }
     cluster.local:53 {

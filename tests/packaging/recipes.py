@@ -91,6 +91,8 @@ def main() -> None:
     with (contextlib.suppress(KeyboardInterrupt),
           tempfile.TemporaryDirectory(prefix="gv-package-") as work,
           site_with_images(make_deb(Path(work)), options.nodes) as site):
+        if options.nodes:
+            site.add_volume()
         entry = CHECKOUT / "build/workstation"
         site.write_entry(entry)
         print(f"`{entry} [COMMAND]` has docker and kubectl, until Ctrl-C here", flush=True)

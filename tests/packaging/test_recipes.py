@@ -4,6 +4,7 @@ This is `./dev test kubernetes`. The tests share their machines, and those of th
 on each other. recipes.py starts the same machines for a trial by hand.
 """
 
+import contextlib
 import json
 import re
 import shutil
@@ -30,6 +31,8 @@ DAEMON_SET, CHAT_ON_NODES, PREVIEW, AUTOSCALER, PROMETHEUS = blocks("Kubernetes:
 RESTRICT = "kubectl label namespace {} pod-security.kubernetes.io/{{enforce,warn}}=restricted"
 REFERENCE = "docs/reference/kubernetes.md"
 ENVIRONMENTS = ("prod", "staging")
+CHAT_PODS = "-l app.kubernetes.io/name=chat"
+FLAGS = [f"flags/{number}" for number in range(10)]
 # For sed: the pods of any namespace are in production.
 SHARE = "s/valueFrom: .*metadata.namespace.*/value: prod/"
 # What root, or the daemon's user, gets in an application's container.
@@ -103,6 +106,7 @@ def sidecars(site: Site) -> Iterator[str]:
 
 
 def start_sidecars(site: Site) -> str:
+    site.add_volume()
     namespace = site.run("""echo '{"apiVersion": "v1", "kind": "Namespace", "metadata":
         {"generateName": "shop-", "labels": {"recipe": "sidecar"}}}' |
         kubectl create -f - -o jsonpath={.metadata.name}""")
@@ -126,26 +130,91 @@ def test_sidecars_lose_nothing_in_a_deploy(site: Site, sidecars: str) -> None:
     check("All is well" in said, "a deploy is no problem", said)
 
 
-def test_sidecars_start_when_all_old_pods_have_ended(site: Site, sidecars: str) -> None:
+def put_flags(site: Site, namespace: str) -> None:
+    site.wait_for_rollout(namespace, "deployment/chat")
+    site.run(f"kubectl -n {namespace} exec deployment/chat -c grapevine -- sh -ec "
+             f"'for key in {' '.join(FLAGS)}; do grapevine state put $key $key; done'")
+
+
+def check_flags(site: Site, namespace: str, claim: str) -> None:
+    """Each pod is asked only once, because a ready pod must have the keys."""
+    pods = site.run(f"kubectl -n {namespace} get pods {CHAT_PODS} -o name").split()
+    said = [site.run(f"kubectl -n {namespace} exec {pod} -c grapevine -- sh -ec "
+                     f"'for key in {' '.join(FLAGS)}; do grapevine state get $key; done'")
+            for pod in pods]
+    check(set(said) == {"\n".join(FLAGS)}, claim, said)
+
+
+def check_pods_wait(site: Site, namespace: str, count: int, cause: str) -> None:
+    """A daemon logs that it is alone some seconds after its start, so its probe has run by then."""
+    kubectl = f"kubectl -n {namespace}"
+    waiting = f"$({kubectl} get pods {CHAT_PODS} | awk '/Init/ {{print $1}}')"
+    site.shows(f"""for pod in {waiting}; do {kubectl} logs $pod -c grapevine |
+        awk '/{cause}/ {{a = 1}} /no other member/ {{b = 1}} END {{if (a && b) print "waits"}}'
+        done | wc -l""", str(count))
+    tell(f"{count} new pods wait, and log: {cause}")
+
+
+def test_sidecars_keep_every_key_when_all_pods_are_deleted(site: Site, sidecars: str) -> None:
     kubectl = f"kubectl -n {sidecars}"
-    grapevine = f"{kubectl} exec deployment/chat -c grapevine -- grapevine"
+    put_flags(site, sidecars)
     with users_of(site, sidecars) as users:
+        # No old pod is left from which a new one could copy, so the keys come from the volume.
+        site.run(f"{kubectl} scale statefulset/chat-store deployment/chat --replicas=0")
+        site.shows(f"{kubectl} get pods -o name | wc -l", "0")
+        site.run(f"{kubectl} scale deployment/chat --replicas=2")
+        check_pods_wait(site, sidecars, 2, "there is no host chat-store")
+        site.run(f"{kubectl} scale statefulset/chat-store --replicas=1")
         users.begin()
+        check_flags(site, sidecars, "the pods get every key from the volume")
+        # DNS still has the addresses of these pods when the next ones start.
+        site.shows(f"""for name in chat-seeds chat-store; do {kubectl} exec chat-store-0 -- \
+            busybox nslookup -type=a $name.{sidecars}.svc.cluster.local.; done | grep -c ^Name""",
+                   "3")
         site.run(f"{kubectl} delete pods --all")
         users.begin()
-        site.run(f"{kubectl} scale deployment chat --replicas=1")
-        site.shows(f"{kubectl} get pods -o name | wc -l", "1")
-        site.run(f"{grapevine} state put flags/new true")
-        restart(site, sidecars, "deployment/chat")
-        site.shows(f"{kubectl} get pods -o name | wc -l", "1")
-        check(site.run(f"{grapevine} state get flags/new") == "true",
-              "the deploy of a single replica keeps its flags")
-        # DNS still has the address of this pod when the next one starts.
-        site.run(f"{kubectl} exec deployment/chat -c grapevine -- busybox nslookup -type=a "
-                 f"chat-seeds.{sidecars}.svc.cluster.local; {kubectl} delete pods --all")
-        users.begin(replica_count=1)
-    check(site.run(f"{kubectl} get pods -o jsonpath={{..restartCount}}") == "0 0",
-          "the successor of the only pod starts without a failed probe")
+        check_flags(site, sidecars, "the pods have every key after all pods were deleted")
+    restarts = site.run(f"{kubectl} get pods -o jsonpath={{..restartCount}}").split()
+    check(set(restarts) == {"0"}, "no probe has restarted a container", restarts)
+
+
+def test_a_new_volume_gets_the_keys_of_the_sidecars(site: Site, sidecars: str) -> None:
+    kubectl = f"kubectl -n {sidecars}"
+    put_flags(site, sidecars)
+    site.run(f"""{kubectl} scale statefulset/chat-store --replicas=0; {kubectl} delete pvc --all
+        {kubectl} scale deployment/chat --replicas=1""")
+    restart(site, sidecars, "deployment/chat")
+    site.shows(f"{kubectl} get pods -o name | wc -l", "1")
+    check_flags(site, sidecars, "the deploy of a single replica keeps the keys without chat-store")
+    site.add_volume()
+    site.run(f"{kubectl} scale statefulset/chat-store --replicas=1")
+    site.shows(f"{kubectl} exec chat-store-0 -- grapevine state get {FLAGS[-1]}", FLAGS[-1])
+    site.run(f"{kubectl} scale deployment/chat --replicas=0")
+    site.shows(f"{kubectl} get pods {CHAT_PODS} -o name | wc -l", "0")
+    site.run(f"{kubectl} scale deployment/chat --replicas=1")
+    site.wait_for_rollout(sidecars, "deployment/chat")
+    check_flags(site, sidecars, "the successor of the only pod gets them from the new volume")
+
+
+@contextlib.contextmanager
+def without_dns(site: Site) -> Iterator[None]:
+    site.run("kubectl -n kube-system scale deployment/coredns --replicas=0")
+    try:
+        site.shows("kubectl -n kube-system get pods -o name | wc -l", "0")
+        yield
+    finally:
+        site.run("kubectl -n kube-system scale deployment/coredns --replicas=1")
+    site.wait_for_rollout("kube-system", "deployment/coredns")
+
+
+def test_a_deploy_of_sidecars_waits_while_dns_is_down(site: Site, sidecars: str) -> None:
+    put_flags(site, sidecars)
+    with without_dns(site):
+        site.run(f"kubectl -n {sidecars} rollout restart deployment/chat")
+        check_pods_wait(site, sidecars, 1, "the name server did not answer")
+    site.wait_for_rollout(sidecars, "deployment/chat")
+    site.shows(f"kubectl -n {sidecars} get pods {CHAT_PODS} -o name | wc -l", "2")
+    check_flags(site, sidecars, "the deploy continues when DNS is back, and keeps the keys")
 
 
 def test_a_sidecar_with_another_key_stops_the_deploy(site: Site, sidecars: str) -> None:
@@ -359,6 +428,17 @@ def test_a_daemon_that_stays_away_is_noticed_and_returns_to_a_full_node(site: Si
     site.shows("kubectl get pod filler --ignore-not-found -o name | wc -l", "0")
     site.shows(is_ready, "true")
     site.run("kubectl delete deployment chat")
+
+
+@pytest.mark.usefixtures("daemon_set")
+def test_an_update_with_a_wrong_domain_stops_at_the_first_daemon(site: Site) -> None:
+    site.run(f"sed s/cluster.local/other.test/ {FILES}/daemonset.yaml | "
+             "kubectl -n grapevine apply -f -")
+    site.shows("kubectl -n grapevine logs -l app.kubernetes.io/name=grapevine -c environments",
+               "write the domain cluster.local into the manifest")
+    site.shows("kubectl -n grapevine get daemonset grapevine -o jsonpath={..numberReady}", "2")
+    site.run(DAEMON_SET.splitlines()[-1])
+    wait_for_daemons(site)
 
 
 @pytest.mark.usefixtures("daemon_set")
