@@ -46,6 +46,7 @@ def test_numbers_are_decimal(daemon):
     assert "not a whole number" in failure(daemon.run("subscribe", "--count", "-1"))
 
 
+@pytest.mark.smoke
 def test_a_dash_is_standard_input(daemon):
     daemon.ok("publish", "piped", "-", stdin="version 12")
     assert daemon.ok("subscribe", "piped", "--from", "oldest", "-n", 1, "--lines") == "version 12\n"

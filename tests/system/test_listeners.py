@@ -2,6 +2,8 @@
 
 import socket
 
+import pytest
+
 from harness.overlays import Overlay
 from harness.waiting import becomes
 
@@ -10,6 +12,7 @@ def checks_of(host, instance):
     return [each["check"]["name"] for each in host.local_services()[instance]["checks"]]
 
 
+@pytest.mark.smoke
 def test_a_crashed_server_is_unlisted_until_it_returns_or_is_registered_again():
     with Overlay() as overlay, socket.socket() as holder:
         one, two = overlay.add("one"), overlay.add("two")
