@@ -92,7 +92,7 @@ def test_daemons_in_host_and_bridge_networks_meet() -> None:
 
 @contextlib.contextmanager
 def two_nodes() -> Iterator[list[Node]]:
-    seeds = read_manifest(DAEMON_SET, "Service")["metadata"]["name"]
+    seeds = read_manifest(DAEMON_SET, "Service")["metadata"]["name"] + ".prod.svc.cluster.local."
     sources = {"secretKeyRef/grapevine/keys": KEY,
                "configMapKeyRef/grapevine/pod-network": "10.244.0.0/16"}
     with contextlib.ExitStack() as stack:
