@@ -117,9 +117,12 @@ Outcome<json::object> ListedHosts::plan(const TemplateSpec& spec, json::object& 
                 return made;
             planned_.follows_eviction |= !is_default;
             planned_.kept = made.error();
+            if (is_default) planned_.kept->message += ", so it keeps its last ones";
             planned_.kept_lists.push_back(read);
             made = json::object{{read.name, last}};
         }
+        if (is_out_of_bounds() && read.when_empty == WhenEmpty::last_entries)
+            made.error().message += " and no earlier ones, so the file is not written";
         if (!made) return made;
         const json::value& entries = lists[read.name] = std::move(made->at(read.name));
         planned_.hosts.get_object()[key] = hosts_in(read.kind, entries.get_array());

@@ -191,9 +191,11 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
     if (!GV_NAIVE(skip_sorting)) sort_rows(read.kind, list);
     const bool is_short = list.size() < minimum && !GV_NAIVE(render_empty_lists);
     if (is_short && read.when_empty == WhenEmpty::last_entries) {
-        return refuse(Refusal::Code::conflict,
-                      fmt::format("the list '{}' has 0 entries", read.name),
-                      "look at what it selects; if it may be empty, write minimum = 0");
+        return refuse(
+            Refusal::Code::conflict, fmt::format("the list '{}' has 0 entries", read.name),
+            fmt::format("look at what it selects; if it may be empty, write minimum = 0, and put "
+                        "what the file needs then between {{{{^{0}}}}} and {{{{/{0}}}}}",
+                        read.name));
     }
     if (is_short || list.size() > read.maximum) {
         const std::string_view bound = is_short ? "minimum" : "maximum";
@@ -252,7 +254,9 @@ void choose_when_empty(const TemplateSpec& spec, Selection& read) {
     // A choice has the reserve, so it is empty only if no instance works.
     const bool is_proxy =
         read.choice && (spec.format == Format::nginx || spec.format == Format::haproxy);
-    if (is_proxy && spec.text.has_inverse(read.name)) return;
+    // nginx refuses an upstream without servers, which an error page elsewhere does not change.
+    const std::string_view needed = spec.format == Format::nginx ? "server" : "";
+    if (is_proxy && spec.text.has_inverse(read.name, needed)) return;
     if (is_proxy && spec.text.can_lead_nowhere(read.name)) {
         read.when_empty = WhenEmpty::dead_end;
     } else {

@@ -490,10 +490,15 @@ bool Template::can_lead_nowhere(std::string_view list) const {
     return writes_port;
 }
 
-bool Template::has_inverse(std::string_view list) const {
-    return std::ranges::any_of(parts_, [&](const Part& part) {
-        return part.kind == Part::Kind::inverted && part.text == list;
-    });
+bool Template::has_inverse(std::string_view list, std::string_view word) const {
+    for (std::size_t index = 0; index < parts_.size(); ++index) {
+        const Part& inverse = parts_[index];
+        if (inverse.kind != Part::Kind::inverted || inverse.text != list) continue;
+        for (const Part& part : std::span(parts_).subspan(index + 1, inverse.inner)) {
+            if (part.kind == Part::Kind::text && part.text.contains(word)) return true;
+        }
+    }
+    return false;
 }
 
 Outcome<void> Template::check_names(const json::value& sample) const {

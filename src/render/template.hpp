@@ -34,8 +34,8 @@ public:
     /// Whether an entry with a closed port and no metadata leads nowhere in the sections over this
     /// list. With a port of the template's own, it would lead to a program of this host.
     [[nodiscard]] bool can_lead_nowhere(std::string_view list) const;
-    /// Whether the template says what to write for this list when it is empty.
-    [[nodiscard]] bool has_inverse(std::string_view list) const;
+    /// Whether the template writes a text that contains `word` when this list is empty.
+    [[nodiscard]] bool has_inverse(std::string_view list, std::string_view word) const;
 
 private:
     struct Part {

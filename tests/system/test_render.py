@@ -55,10 +55,12 @@ class Templates(RenderTest):
             f'[template.all]\ntarget = "out"\nformat = "nginx"\n{QUICK}'
             'read.shop = { service = "shop", choose = true }\n'
             'read.db.service = "store"\nread.allowed.keys = "allowed/"\n'
-            'text = "{{#shop}}{{endpoint}}{{/shop}} {{#db}}{{port}}{{/db}} {{allowed.count}}"\n')
+            'text = "{{#shop}}{{endpoint}}{{/shop}} {{#db}}{{port}}{{/db}} {{allowed.count}}'
+            '{{^shop}} return 503;{{/shop}}"\n')
         self.ask("PUT", "/services/shop", {"port": 2})
         self.put("allowed%2Fa", "1")
         render.start().wait(lambda: ("template_held", "demo/all") in self.conditions())
+        render.expect_in("log", "the file is not written")
         self.assertEqual(render.read("out"), "")
         self.ask("PUT", "/services/store", {"port": 3})
         render.expect("out", "127.0.0.1:2 3 1")
@@ -68,7 +70,7 @@ class Templates(RenderTest):
         render.stop()
         self.ask("DELETE", "/services/shop")
         render.start().expect("out", "127.0.0.1:1 3 0")
-        render.expect_in("log", "template_held (all): the list 'db' has 0 entries")
+        render.expect_in("log", "the list 'db' has 0 entries, so it keeps its last ones")
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="mounts a folder")
     def test_a_folder_that_all_may_write_is_read_only_on_a_read_only_mount(self):
