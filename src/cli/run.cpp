@@ -118,7 +118,7 @@ std::unexpected<Failure> no_such_flag(const CLI::App& app, const std::string& fl
     std::string cure = cure_of_unknown_flag(app, flag, value);
     if (cure == see_help(app) &&
         std::ranges::any_of(app.get_options(), &CLI::Option::get_positional))
-        cure = "write -- before an argument that begins with a dash; for the flags, " + cure;
+        cure = "write -- before the arguments if one begins with a dash; for the flags, " + cure;
     return fail(ExitCode::usage,
                 fmt::format("'{}' has no flag {}", path_of(app), shortened(safe_text(flag))), cure);
 }

@@ -128,8 +128,8 @@ constexpr ConditionRule kConditionRules[] = {
      " API know both only as `NAME-ID`",
      "give one of them another `name`, and restart its daemon"},
     {ConditionKind::never_joined, "never_joined", Severity::warning, ConditionScope::overlay,
-     "this daemon has never met another member, although a seed is another host; a name that is "
-     "not found counts as none. It is shown with "
+     "this daemon has never met another member, although a seed is another host; a name that does "
+     "not exist counts as none. It is shown with "
      "`alone`, but `/v1/overlays/OVERLAY/ready` answers 503 from the start, as does "
      "`/v1/ready?without=never_joined` while no other overlay is ready",
      "follow the cure of `alone`; after a rotation, give this daemon the new key",

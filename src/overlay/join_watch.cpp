@@ -31,7 +31,8 @@ SeedReport explain_seed(const Seeds::Report& seed, Seeds::Reaction reaction) {
         case answered:
             return seed_report(seed, "answered", "has answered", "");
         case resolving:
-            return seed_report(seed, "resolving", "is still being looked up",
+            return seed_report(seed, "resolving",
+                               "has a host name for which the name server gives no answer yet",
                                "check the name server in /etc/resolv.conf, or give an address");
         case unknown_name:
             return seed_report(seed, "unknown_name", "has a host name that was not found",

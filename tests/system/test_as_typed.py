@@ -86,8 +86,8 @@ def test_a_switch_stays_a_boolean_unless_forced(daemon):
     assert "--force" in failure(daemon.run("state", "put", "flags/pay", "flase"), FAILED)
     assert daemon.ok("state", "get", "flags/pay") == "yes\n"
     daemon.ok("state", "put", "flags/pay", "half", "--force")
-    for value in ("0", "25"):
-        daemon.ok("state", "put", "flags/percent", value)
+    for key, value in (("flags/share", "0"), ("flags/share", "25"), ("pay", "on"), ("pay", "x")):
+        daemon.ok("state", "put", key, value)
 
 
 def test_mistakes_get_their_own_cause(daemon):

@@ -53,7 +53,7 @@ class Joining(NetworkTest):
             "]:1002 is blocked by a firewall": ["--seed", "[fd77::1]:1002", "--bind", "[::]:0"],
             "no host answers at this address": ["--seed", "10.77.0.99:9471"],
             "this host has no route to it": ["--seed", "10.78.0.1:9471"],
-            "is still being looked up": ["--seed", "sede.invalid:9471"],
+            "gives no answer yet": ["--seed", "sede.invalid:9471"],
             "is this daemon itself": ["--seed", "127.0.0.1:9471", "--bind", "0.0.0.0:9471"],
             "is bound to loopback": ["--seed", SEED, "--bind", "127.0.0.1:0"],
             "is bound to IPv4": ["--seed", "[fd77::1]:9471"],

@@ -130,13 +130,13 @@ class Operators(unittest.TestCase):
         self.assertEqual(self.ask(self.one, "keys", "rotate", "--key", key, "--wait")["held"], [7])
         self.wait_for(self.one, "key_overruled", is_present=False)
 
-    def test_a_rotation_names_a_member_that_has_left(self) -> None:
+    def test_a_rotation_names_a_member_that_it_locks_out(self) -> None:
         self.two.stop()
         self.meet(self.one)
         self.assertNotIn("two", self.ok(self.one.run("keys", "status")))
         for waiting in ((), ("--wait",)):
             self.assertIn("without the new key: two",
-                          self.ok(self.one.run("keys", "rotate", *waiting)))
+                          self.ok(self.one.run("keys", "rotate", "--without", "two", *waiting)))
 
     def test_a_damaged_notice_does_not_revive_the_old_key(self) -> None:
         self.two.stop()

@@ -39,15 +39,6 @@ class SharedMap(unittest.TestCase):
     def entries(self, daemon, prefix=""):
         return json.loads(daemon.ok("state", "list", prefix, "--json"))["entries"]
 
-    def test_a_switch_that_gets_another_value_causes_a_warning(self):
-        for key, value, warns in (("flags/pay", "off", False), ("flags/pay", "true", False),
-                                  ("flags/pay", "False\n", False), ("flags/pay", "off", True),
-                                  ("flags/pay", "0", False), ("pay", "true", False),
-                                  ("pay", "off", False)):
-            code, _, err = self.one.run("state", "put", key, value)
-            self.assertEqual((code, "true or false" in err), (0, warns), (key, value, err))
-            self.assertEqual(self.entry(self.one, key)["value"], value)
-
     @pytest.mark.smoke
     def test_what_one_writes_the_other_reads(self):
         self.one.ok("state", "put", "color", "green")

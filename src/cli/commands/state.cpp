@@ -134,8 +134,7 @@ struct StatePut : StateCommand {
         if (*must_be_new || !version->empty()) add_query(target, "version", *version);
         if (!*is_forced && key->starts_with("flags/") && !parse_boolean(bytes) && has_boolean()) {
             return fail(ExitCode::failed,
-                        fmt::format("'{}' is a switch, and programs would use their default for "
-                                    "'{}'; nothing was written",
+                        fmt::format("'{}' is a switch, and '{}' is no boolean; nothing was written",
                                     safe_text(*key), shortened(safe_text(bytes))),
                         "put true or false; if it is no switch any more, add --force");
         }

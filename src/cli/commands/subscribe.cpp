@@ -79,6 +79,10 @@ struct Subscribe : OverlayCommand {
                         "on after a loss");
         }
         if (has_ended) return {};
+        if (*count == 0) {
+            return fail(ExitCode::timed_out,
+                        fmt::format("{} events arrived in {} s", received_, seconds_of(*timeout)));
+        }
         return fail(ExitCode::timed_out, fmt::format("{} of {} events arrived in {} s", received_,
                                                      *count, seconds_of(*timeout)));
     }
