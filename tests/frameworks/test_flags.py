@@ -21,7 +21,9 @@ COMMANDS = {
 DEFAULTS = {"boolean": False, "string": "default", "integer": -1, "float": -1, "object": {}}
 # The text of a key, the type that is asked for, and the value or the error code.
 READINGS = [
-    ("true", "boolean", True), ("False\r\n", "boolean", False), ("1", "boolean", "TYPE_MISMATCH"),
+    *((text, "boolean", True) for text in ("true", "on", "yes", "1", "TRUE", " On\n", "\tyEs ")),
+    *((text, "boolean", False) for text in ("false", "off", "no", "0", "False\r\n", " OFF", "No")),
+    *((text, "boolean", "TYPE_MISMATCH") for text in ("", "2", "00", "y", "o n", "constructor")),
     (" \u00e4 true\n", "string", " \u00e4 true\n"), ("", "string", ""),
     ("-42\n", "integer", -42), ("0", "integer", 0), ("", "integer", "TYPE_MISMATCH"),
     ("0x10", "integer", "TYPE_MISMATCH"), ("2.5e1", "float", 25), ("7", "float", 7),
@@ -103,8 +105,8 @@ def test_an_unreadable_value_is_logged_once_and_shown_only_if_it_is_harmless(hos
     check_state(flags, "PROVIDER_READY", [True, "STATIC", None])
     assert flags("boolean absent")[2] == "FLAG_NOT_FOUND"
     for flag, text, kind in [
-        ("a", "off", "boolean"), ("a", "0\n", "boolean"), ("a", "false", "boolean"),
-        ("a", "off", "boolean"), ("b", "off", "boolean"), ("b", "hunter2", "integer"),
+        ("a", "of", "boolean"), ("a", "2\n", "boolean"), ("a", "off", "boolean"),
+        ("a", "of", "boolean"), ("b", "of", "boolean"), ("b", "hunter2", "integer"),
         ("b", "z" * 9, "float"), ("b", "{hunter2", "object"),
     ]:
         change(host, flags, flag, text)
@@ -112,8 +114,8 @@ def test_an_unreadable_value_is_logged_once_and_shown_only_if_it_is_harmless(hos
             assert flags(f"{kind} {flag}")[0] == DEFAULTS[kind]
     whole = {"node": "a number", "java": "a whole number of 32 bits"}.get(sdk[0], "a whole number")
     becomes(lambda: complaints(flags), [
-        "'off' of 'flags/a' is not true or false", "'0' of 'flags/a' is not true or false",
-        "'off' of 'flags/b' is not true or false", f"of 'flags/b' is not {whole}",
+        "'of' of 'flags/a' is not true or false", "'2' of 'flags/a' is not true or false",
+        "'of' of 'flags/b' is not true or false", f"of 'flags/b' is not {whole}",
         "of 'flags/b' is not a number", "of 'flags/b' is not a JSON object or array"], flags.log)
     assert "hunter2" not in flags.log() and "zzz" not in flags.log()
 

@@ -16,6 +16,10 @@ import type { Entry } from "./values.js";
 
 const CHECK_MS = 500; // Followed keys do not signal that they have become stale.
 const RETRY_MS = 5000;
+const BOOLEANS = new Map([
+  ...["true", "on", "yes", "1"].map((word) => [word, true] as const),
+  ...["false", "off", "no", "0"].map((word) => [word, false] as const),
+]);
 // The log shows only a short word or number, because any other value may be a secret.
 const HARMLESS = /^([A-Za-z]{0,8}|[0-9.,-]{1,3})$/;
 // As many as a prefix can have keys. At the limit all are forgotten, and may be logged once more.
@@ -60,10 +64,9 @@ export class GrapevineProvider implements Provider {
   }
 
   resolveBooleanEvaluation(flag: string, fallback: boolean): Resolution<boolean> {
-    return this.#resolve(flag, fallback, "true or false", (text) => {
-      const word = text.trim().toLowerCase();
-      return word === "true" || word === "false" ? word === "true" : undefined;
-    });
+    return this.#resolve(flag, fallback, "true or false", (text) =>
+      BOOLEANS.get(text.trim().toLowerCase()),
+    );
   }
 
   resolveStringEvaluation(flag: string, fallback: string): Resolution<string> {

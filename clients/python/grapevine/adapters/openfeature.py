@@ -27,6 +27,10 @@ _T = TypeVar("_T")
 _CHECK_SECONDS = 0.5  # Followed keys do not signal that they have become stale.
 _RETRY_SECONDS = 5
 _NO_COPY = "the daemon has not sent the flags, and there is no saved copy"
+_BOOLEANS = {
+    **dict.fromkeys(("true", "on", "yes", "1"), True),
+    **dict.fromkeys(("false", "off", "no", "0"), False),
+}
 _NUMBER = re.compile(r"\s*-?\d{1,400}(\.\d+)?(e[+-]?\d+)?\s*", re.ASCII | re.IGNORECASE)
 # The log shows only a short word or number, because any other value may be a secret.
 _HARMLESS = re.compile(r"[A-Za-z]{0,8}|[0-9.,-]{1,3}")
@@ -192,7 +196,7 @@ def _text_of(entry: Entry) -> str:
 
 
 def _boolean(text: str) -> bool | None:
-    return {"true": True, "false": False}.get(text.strip().lower())
+    return _BOOLEANS.get(text.strip().lower())
 
 
 def _integer(text: str) -> int | None:
