@@ -32,6 +32,12 @@ class FollowedKeys(Part):
         self._problem: Refused | None = None
 
     def get(self, key: str) -> Entry | None:
+        """Raises ValueError for a key outside the prefix."""
+        if not key.startswith(prefix := self._wanted["prefix"]):
+            raise ValueError(
+                f"the key '{key}' is outside the followed prefix '{prefix}'; "
+                f"give the whole key, such as '{prefix}{key}'"
+            )
         return self._use().get(key)
 
     def text(self, key: str, default: str = "") -> str:

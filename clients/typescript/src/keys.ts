@@ -28,8 +28,13 @@ export class FollowedKeys extends Part {
     this.#saved = saved;
   }
 
+  /** Throws a `RangeError` for a key outside the prefix. */
   get(key: string): Entry | undefined {
-    return this.#current.get(key);
+    if (key.startsWith(this.#prefix)) return this.#current.get(key);
+    const cure = `give the whole key, such as '${this.#prefix}${key}'`;
+    throw new RangeError(
+      `the key '${key}' is outside the followed prefix '${this.#prefix}'; ${cure}`,
+    );
   }
 
   /** The value as UTF-8, or `fallback` if the key has none. */
