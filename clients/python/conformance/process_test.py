@@ -3,6 +3,7 @@
 import contextvars
 import logging
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -102,6 +103,17 @@ class ProcessTest(unittest.TestCase):
                 log.flush()
         self.assertEqual(len(logged.output), MESSAGES_MAX + 1)
         self.assertIn("for 1 more", logged.output[-1])
+
+    def test_the_end_of_a_program_logs_its_own_losses_that_wait_for_their_line(self) -> None:
+        program = """
+            import os, grapevine
+            orders = grapevine.Client().subscribe("orders")
+            for last in (1, 2, 3):
+                orders._deliver({"type": "gap", "first": 1, "last": last})
+            if child := os.fork():
+                os.waitpid(child, 0)
+        """
+        self.assertCountEqual(re.findall(r"has lost (\d+)", self.run_program(program)), "15")
 
     def test_a_signal_handler_can_publish_at_each_call_within_a_publish(self) -> None:
         # Python runs a handler at calls, and so does a profiler.

@@ -5,7 +5,8 @@ import time
 from typing import Self
 
 from ._batch import cursor_after
-from ._errors import Closed
+from ._errors import Closed, Error
+from ._loss_log import LossLog
 from ._session import Part, Session
 from ._values import Event, Item, Json, Missed, read_item
 from ._waiting import Deadline, Signal
@@ -25,6 +26,7 @@ class Subscription(Part):
         self._sequence = 0  # Of the last event that the application has got from it.
         self._position: dict[str, str] = {}
         self._missed_cause = ""
+        self._losses = LossLog(wanted["topics"])
 
     @property
     def is_connected(self) -> bool:
@@ -66,6 +68,14 @@ class Subscription(Part):
 
     def _new_signal(self) -> Signal:
         return Signal(self._session.lock)  # Its many items must not wake other threads.
+
+    def _reset_after_fork(self) -> None:
+        self._losses.reset_after_fork()
+        super()._reset_after_fork()
+
+    def _end(self, error: Error) -> None:
+        self._losses.flush()
+        super()._end(error)
 
     def _has_unread(self) -> bool:
         # Items can overtake the answer that has the first whole cursor.
@@ -117,3 +127,5 @@ class Subscription(Part):
         self._unread.append(item)
         if item["type"] == "batch":
             self._unread.extend(item.pop("events"))
+        elif item["type"] == "gap" and not self._error:
+            self._losses.add(item["last"] - item["first"] + 1)

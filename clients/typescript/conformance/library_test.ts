@@ -201,6 +201,7 @@ await import("./types_test.js");
 await import("./publishing_test.js");
 await import("./arguments_test.js");
 await import("./outage_test.js");
+await import("./losses_test.js");
 await import("./unix_test.js");
 await import("./fetch_test.js");
 await import("./saved_lists_test.js");

@@ -157,7 +157,7 @@ export class ClusterLink {
   #handle(item: Item): void {
     try {
       if (item.type === "event") this.#receive(decodeMessage(item) as Message);
-      if (item.type === "gap") this.#reportLoss(item, "gap");
+      if (item.type === "gap") this.onMissed?.(item); // The subscription logs a gap.
       if (item.type === "missed")
         this.#reportLoss(item, this.#subscription?.missedCause || item.reason);
     } catch (cause) {

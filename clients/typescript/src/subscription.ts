@@ -1,4 +1,5 @@
 import { ReceivedBatch } from "./batch.js";
+import { LossLog } from "./loss_log.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Filter, Item } from "./values.js";
 import { abortable } from "./waiting.js";
@@ -8,6 +9,7 @@ import { readItem, type WireItem } from "./wire.js";
 export class Subscription extends Part implements AsyncIterableIterator<Item> {
   readonly #unread: WireItem[] = []; // The daemon limits it.
   readonly #position = new Map<string, string>();
+  readonly #losses: LossLog;
   #batch?: ReceivedBatch; // Its events change the position only when that is needed.
   #missedCause = "";
 
@@ -24,6 +26,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
       events,
       from,
     });
+    this.#losses = new LossLog(topics ?? [], (error) => session.onError(error));
     if (filter.cursor) this.#pass(filter.cursor);
   }
 
@@ -108,6 +111,13 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
   /** @internal */
   take(item: WireItem): void {
     this.#unread.push(item);
+    if (item.type === "gap") this.#losses.add(item.last - item.first + 1);
+  }
+
+  /** @internal */
+  override end(error: Error): void {
+    super.end(error);
+    this.#losses.flush();
   }
 
   #hasUnread(): boolean {

@@ -264,9 +264,9 @@ class ChannelLayer:
                     if isinstance(item, Event):
                         self._handle(item)
                         continue
-                    is_missed = isinstance(item, Missed)
-                    cause = subscription.missed_cause or "missed" if is_missed else "gap"
-                    background_log.warning("grapevine: channel messages may be lost (%s)", cause)
+                    if isinstance(item, Missed):  # The subscription logs a gap.
+                        cause = subscription.missed_cause or "missed"
+                        background_log.warning("grapevine: channel messages may be lost (%s)", cause)
                     self._deliver("all", MISSED, _NOTICE)
             except Closed:
                 return
