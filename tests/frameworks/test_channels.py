@@ -3,8 +3,10 @@
 import contextlib
 import http.server
 import re
+import select
 import subprocess
 import threading
+import time
 import urllib.request
 
 import pytest
@@ -18,6 +20,8 @@ from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMES
 
 PYTHON = "venv/bin/python"
 MISSED = "grapevine.missed"
+NOT_SENT = "Unavailable: the message was not sent"
+HELD_SECONDS = 2.5  # Longer than the test's time for attempts, and shorter than the daemon's limit.
 CONNECTED = "call('connected')"
 only_current = pytest.mark.parametrize("folder", ["current"], indirect=True)
 
@@ -89,7 +93,7 @@ def test_views_tasks_and_jobs_reach_consumers_of_their_application(hosts, serve,
                         "--topic", "channels.shop.>").strip()
     task = script(hosts[2], GRAPEVINE_TOKEN=token)
     task("say('task')")
-    task("say_in_a_job('job')")
+    assert task("say_in_a_job('job')") == 0
     becomes(lambda: clients("others()"), [["task", "job"]] * 2)
 
     hosts[0].stop()
@@ -194,8 +198,7 @@ def test_a_layer_without_consumers_says_whether_it_is_connected(hosts, script):
     becomes(lambda: web(CONNECTED), True, web.log)
     with ended(hosts[0]):
         becomes(lambda: web(CONNECTED), False)
-        web("say('still waits for its daemon')")
-        assert "they are lost if this process ends" in web.log()
+        assert web("say('still needs its daemon')")["error"].startswith(NOT_SENT)
     becomes(lambda: web(CONNECTED), True, web.log)
 
 
@@ -221,20 +224,20 @@ def test_what_cannot_work_is_refused_and_costs_only_itself(hosts, script):
 
     token = hosts[0].ok("token", "create", "t", "--scope", "read").strip()
     limited = script(hosts[0], GRAPEVINE_TOKEN=token)
+    assert re.match("Refused: .*scope", limited("say('refused')")["error"])
+    limited("listen()")  # An error would end a consumer.
     assert limited("say('refused')") is None
     eventually(lambda: "were not published" in limited.log(), limited.log)
 
 
-def test_without_a_daemon_a_job_logs_its_loss_and_a_command_ends(hosts, script):
+def test_without_a_daemon_a_process_with_consumers_logs_its_loss_and_ends(hosts, script):
     hosts[0].stop()
-    command = script(hosts[0])
-    command("say_in_a_job('job')")
-    assert "they are lost if this process ends" in command.log()
-    command("configure(timeout=600)")
-    command("run(layer.group_send('chat', {}))")
-    command.process.stdin.close()
-    assert command.process.wait(PATIENCE) == 0
-    assert "before all its events were sent" in command.log()
+    server = script(hosts[0])
+    server("configure(timeout=600), listen()")
+    assert server("say('unsent')") is None
+    server.process.stdin.close()
+    assert server.process.wait(PATIENCE) == 0
+    assert "before all its events were sent" in server.log()
 
 
 def test_a_discard_reaches_the_owner_also_in_the_previous_release(hosts, script, old_script):
@@ -266,11 +269,62 @@ def test_a_host_that_stops_under_a_layer_is_expected_back(hosts, script):
                lambda: hosts[0].run("status"))
 
 
+class Daemon(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.respond(204)
+
+    def respond(self, status):
+        self.send_response(status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+
+def serve_daemon(overlay, handler):
+    """Returns its URL."""
+    daemon = overlay.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler))
+    threading.Thread(target=daemon.serve_forever).start()
+    overlay.callback(daemon.shutdown)
+    return f"http://127.0.0.1:{daemon.server_port}"
+
+
 @contextlib.contextmanager
 def ended(host):
     host.stop()
     yield
     host.start()
+
+
+@pytest.mark.parametrize("outage", [ended, stopped])
+def test_a_send_without_consumers_raises_in_an_outage_and_never_arrives(hosts, script, outage):
+    sender, receiver = script(hosts[0]), script(hosts[1])
+    channel = receiver(f"listen('chat', '{MISSED}')")
+    assert sender("configure(timeout=600), say('x' * (2**20 - 100))") == [None, None]
+    assert receiver(f"read_until('{channel}', 'chat.line')") == []
+    with outage(hosts[0]):
+        begun = time.monotonic()
+        error = sender("call('group_send', 'chat', {'type': 'withdrawn'})")["error"]
+        assert time.monotonic() - begun > 3  # The last pause between attempts does not fit.
+        assert error.startswith(NOT_SENT) and str(hosts[0].state) in error
+        assert sender("say_in_a_job('withdrawn')") == 1
+    assert sender(f"call('send', '{channel}', {{'type': 'retry'}}), say('last')") == [None, None]
+    assert receiver(f"read_until('{channel}', 'chat.line')") == ["retry"]
+
+
+@only_current
+def test_a_send_without_consumers_outlasts_a_restart_and_a_held_request(overlay, hosts, script):
+    class RestartedDaemon(Daemon):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            statuses.append([503, 429, 204][len(statuses)])
+            if statuses[-1] == 204:
+                # A client that gives up closes its connection, but a daemon would still publish.
+                select.select([self.connection], [], [], HELD_SECONDS)
+            self.respond(statuses[-1])
+
+    statuses, sender = [], script(hosts[0])
+    sender(f"configure(url='{serve_daemon(overlay, RestartedDaemon)}', overlay='demo', timeout=2)")
+    assert sender("say('held')") is None
+    assert statuses == [503, 429, 204]
 
 
 @pytest.mark.parametrize("outage", [ended, stopped])
@@ -296,7 +350,7 @@ def test_a_full_buffer_drops_without_a_daemon_and_receivers_are_told(hosts, scri
 def test_receivers_are_told_of_messages_that_have_waited_too_long(hosts, script):
     sender, receiver = script(hosts[0]), script(hosts[1])
     channel = receiver(f"listen('chat', '{MISSED}')")
-    sender("configure(timeout=1)")
+    sender("configure(timeout=1), listen()")
     with ended(hosts[0]):
         sender("say('lost')")
         eventually(lambda: re.search(f"lose channel messages: .*{hosts[0].state}", sender.log()),
@@ -309,26 +363,23 @@ def test_receivers_are_told_of_messages_that_have_waited_too_long(hosts, script)
 def test_a_full_buffer_waits_for_a_daemon_that_holds_a_batch(overlay, hosts, script):
     probes, sizes = threading.Semaphore(0), []
 
-    class SlowDaemon(http.server.BaseHTTPRequestHandler):
+    class SlowDaemon(Daemon):
         def do_GET(self):
             probes.release()
-            self.send_response(204)
-            self.end_headers()
+            self.respond(204)
 
         def do_POST(self):
+            if self.path.endswith("/sessions"):
+                return self.respond(403)
             body = self.rfile.read(int(self.headers["Content-Length"]))
             if not sizes:
                 for _ in range(2):
                     probes.acquire(timeout=PATIENCE)
             sizes.append(len(body))
-            self.send_response(204)
-            self.end_headers()
+            self.respond(204)
 
-    daemon = overlay.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), SlowDaemon))
-    threading.Thread(target=daemon.serve_forever).start()
-    overlay.callback(daemon.shutdown)
     sender = script(hosts[0])
-    sender(f"configure(url='http://127.0.0.1:{daemon.server_port}', overlay='demo')")
+    sender(f"configure(url='{serve_daemon(overlay, SlowDaemon)}', overlay='demo'), listen()")
     assert sender("run(send_large(40))") is None
     becomes(lambda: sum(sizes) // 100_000, 40, sender.log)
     assert "buffer is full" not in sender.log()

@@ -13,6 +13,7 @@ from installed import Program, install
 # Only the default layer of Redis is a model for these steps. The one for pub/sub looks for the
 # members of a group when the message arrives, and only in the calling process when it discards.
 NOT_FOR_PUB_SUB = ("say and leave", "say and join", "a view revokes", "a consumer kicks")
+JOB = "from everyday import async_to_sync, say; async_to_sync(say)('room')"
 
 
 def steps(a, b, c):
@@ -76,19 +77,43 @@ def play(layer, hosts):
 @pytest.fixture
 def redis(overlay):
     socket = overlay.folder / "redis.sock"
-    overlay.enter_context(Program(
-        overlay.folder, "redis-server", "--port", 0, "--unixsocket", socket, "--save", ""))
+    server = overlay.enter_context(Program(
+        overlay.folder, "redis-server", "--port", 0, "--unixsocket", socket, "--save", "",
+        "--requirepass", "right"))
     eventually(socket.exists)
-    return {"hosts": [f"unix://{socket}"]}
+    server.url = f"unix://{socket}"
+    return server
+
+
+def layers(redis, password=None):
+    """Ours, and the two of Redis. Without `password` each has the right one."""
+    ours = {"name": "shop", "token": password}
+    theirs = {"hosts": [f"{redis.url}?password={password or 'right'}"]}
+    return [{"BACKEND": backend, "CONFIG": config} for backend, config in (
+        ("grapevine.adapters.channels.ChannelLayer", ours),
+        ("channels_redis.core.RedisChannelLayer", theirs),
+        ("channels_redis.pubsub.RedisPubSubChannelLayer", theirs))]
+
+
+def test_a_job_fails_when_it_would_with_redis(hosts, redis):
+    def exit_codes(password=None):
+        codes = []
+        for layer in layers(redis, password):
+            with Program(install("python"), "venv/bin/python", "-c", JOB,
+                         GRAPEVINE_STATE=hosts[0].state, LAYER=json.dumps(layer)) as job:
+                codes.append(job.process.wait(PATIENCE))
+        return codes
+
+    assert exit_codes() == [0] * 3
+    assert exit_codes(password="wrong") == [1] * 3
+    hosts[0].stop()
+    redis.process.kill()
+    assert exit_codes() == [1] * 3
 
 
 @pytest.mark.parametrize("server_count", [1, 2])
 def test_clients_receive_the_same_as_with_redis(hosts, redis, server_count):
-    ours, default, pub_sub = (
-        play({"BACKEND": backend, "CONFIG": config}, hosts[:server_count]) for backend, config in (
-            ("grapevine.adapters.channels.ChannelLayer", {"name": "shop"}),
-            ("channels_redis.core.RedisChannelLayer", redis),
-            ("channels_redis.pubsub.RedisPubSubChannelLayer", redis)))
+    ours, default, pub_sub = (play(layer, hosts[:server_count]) for layer in layers(redis))
     assert ours["a view revokes"] == [[], ["before"], ["before", "after"]]
 
     # The guide lists these differences from the default layer.

@@ -3,6 +3,7 @@
 import asyncio
 import os
 import sys
+import traceback
 from typing import Any
 
 from asgiref.sync import async_to_sync
@@ -21,13 +22,16 @@ def say(line: object) -> None:
     call("group_send", "chat", {"type": "chat.line", "line": line})
 
 
-def say_in_a_job(line: object) -> None:
-    """Job runners such as RQ fork, and end the child without any cleanup."""
+def say_in_a_job(line: object) -> int:
+    """Returns the exit code. Job runners such as RQ fork, and end the child without any cleanup."""
     if child := os.fork():
-        os.waitpid(child, 0)
-    else:
+        return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    try:
         say(line)
-        os._exit(0)
+    except Exception:
+        traceback.print_exc()
+        os._exit(1)
+    os._exit(0)
 
 
 async def consume_once(group: str) -> str:

@@ -8,6 +8,7 @@ from typing import Any
 from .._background_log import background_log
 from .._errors import Error, Refused, Unavailable
 from .._fork import start_thread
+from .._http import Http
 from .._publisher import Publisher, publish_one
 from .._session import Session
 from .._values import Json
@@ -59,14 +60,7 @@ class LossyPublisher(Publisher):
 
     def trouble(self) -> str:
         """Why the daemon takes nothing, with its socket."""
-        return self._with_socket(self._trouble or self._session.trouble())
-
-    def _with_socket(self, cause: str) -> str:
-        try:
-            url = self._session.http.settings.find().url
-        except Exception:  # The requests fail with the same error, so the cause has it.
-            return cause
-        return cause if url in cause else f"{cause} (at {url})"
+        return with_socket(self._session.http, self._trouble or self._session.trouble())
 
     def _wake_thread(self) -> None:
         is_outage_continued = self._trouble and self._has_thread
@@ -109,9 +103,8 @@ class LossyPublisher(Publisher):
             was_logged, self._is_loss_logged = self._is_loss_logged, True
             self._start_announcing()
         if not was_logged:
-            background_log.error(
-                "grapevine: other processes lose channel messages: %s", self._with_socket(cause)
-            )
+            cause = with_socket(self._session.http, cause)
+            background_log.error("grapevine: other processes lose channel messages: %s", cause)
 
     def _start_announcing(self) -> None:
         # Python 3.12 starts no thread while the program ends.
@@ -143,6 +136,14 @@ class LossyPublisher(Publisher):
                 is_refused = not (is_busy or _is_absence(error))
                 if not is_refused:
                     http.pause(Deadline(_NOTICE_PAUSE_SECONDS))
+
+
+def with_socket(http: Http, cause: str) -> str:
+    try:
+        url = http.settings.find().url
+    except Exception:  # The requests fail with the same error, so the cause has it.
+        return cause
+    return cause if url in cause else f"{cause} (at {url})"
 
 
 def _is_absence(error: Exception) -> bool:

@@ -4,6 +4,9 @@ Each process publishes the messages for groups to one topic of its application, 
 single channel to the topic of that channel's process. The names are in the payload. Consumers of
 the sending process get a message directly, so they also get it while the daemon is away.
 
+A process with consumers buffers what it publishes, because an error would end a consumer. A process
+without any may be a job that ends at once, so each of its sends waits for the daemon, or raises.
+
 A discard is a message for a name that no channel has, and a sender's notice of a loss is a message
 for the group MISSED. Layers of the previous release share these topics during a deploy.
 
@@ -35,8 +38,10 @@ from .._fork import check_for_fork, start_thread, watch_forks
 from .._publisher import event_body
 from .._session import GRACE_SECONDS
 from .._subscription import Subscription
+from .._tasks import run_on_thread
 from .._values import Event, Missed
 from .._waiting import Deadline
+from ._confirmed_publish import publish_or_raise
 from ._lossy_publisher import RESTART_SECONDS, LossyPublisher
 
 __all__ = ["MISSED", "ChannelLayer"]
@@ -103,7 +108,6 @@ class ChannelLayer:
         self._has_made_channel = False
         self._subscribed = concurrent.futures.Future[None]()
         self._subscribed.set_running_or_notify_cancel()  # A cancelled waiter must not cancel it.
-        self._is_daemon_late = False
         process = secrets.token_hex(8)
         notice = event_body(f"{self._prefix}.all", msgpack.packb([process, MISSED, _NOTICE]))
         self._publisher = LossyPublisher(self._client._session, notice)
@@ -228,25 +232,12 @@ class ChannelLayer:
         self._deliver(to, name, packed)
         topic = f"{self._prefix}.{to}"
         if not self._has_made_channel:
-            await asyncio.to_thread(self._publish_and_wait, topic, payload)
+            session, event = self._client._session, event_body(topic, payload)
+            await run_on_thread(session, lambda: publish_or_raise(session.http, event))
         elif to == self._process or self._publisher.try_publish(topic, payload):
             await asyncio.sleep(0)  # A loop of sends must let the consumers read.
         else:
             await asyncio.to_thread(self._publisher.publish_or_drop, topic, payload)
-
-    def _publish_and_wait(self, topic: str, payload: bytes) -> None:
-        """A process without consumers may be a job that ends with `os._exit`, which flushes
-        nothing. It waits for the daemon, but only once for each outage."""
-        publisher = self._publisher
-        self._is_daemon_late = self._is_daemon_late and not publisher.wait_until_idle(Deadline(0))
-        publisher.publish_or_drop(topic, payload)
-        if not self._is_daemon_late and not publisher.wait_until_idle(Deadline(RESTART_SECONDS)):
-            self._is_daemon_late = True
-            log.warning(
-                "grapevine: the daemon does not take channel messages; they are lost if this "
-                "process ends before it does: %s",
-                publisher.trouble(),
-            )
 
     def _read(self) -> None:
         topics = [f"{self._prefix}.all", f"{self._prefix}.{self._process}"]
@@ -266,7 +257,9 @@ class ChannelLayer:
                         continue
                     if isinstance(item, Missed):  # The subscription logs a gap.
                         cause = subscription.missed_cause or "missed"
-                        background_log.warning("grapevine: channel messages may be lost (%s)", cause)
+                        background_log.warning(
+                            "grapevine: channel messages may be lost (%s)", cause
+                        )
                     self._deliver("all", MISSED, _NOTICE)
             except Closed:
                 return
