@@ -12,12 +12,13 @@ from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_c
 from harness.daemons import free_port
 from harness.overlays import stopped
 from harness.processes import Processes
-from harness.waiting import SLOWNESS, becomes, eventually
+from harness.waiting import PATIENCE, SLOWNESS, becomes, eventually
 from installed import AGES, Program, install
 from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMES
 
 SOCKETS = "io.fetchSockets().then((all) => all.length)"
 SERVER_COUNT = "io.of('/').adapter.serverCount()"
+ROOM_COUNT = "io.of('/').adapter.allRooms().then((all) => all.size)"
 CONNECTED = "io.adapter().connected"
 MEBIBYTE = 1 << 20
 only_current = pytest.mark.parametrize("folder", ["current"], indirect=True)
@@ -266,6 +267,64 @@ def test_clients_receive_the_same_as_with_redis(hosts, folder, redis_port, count
     assert ours["emit, then leave"] == {"ann": [["over"], ["end"]],
                                         "bob": [["over"], ["left"], ["end"]],
                                         "cy": [["over"], ["left"], ["end"]]}
+    assert ours["emit after the close of a server"]["cy"] == [
+        ["leaving", "dee"], ["saving"], ["offline"], ["ring", None], ["end"]]
+
+
+def test_a_closed_server_still_broadcasts_but_does_not_count_and_ends(hosts, start, clients):
+    staying, leaving = servers = start_group(start, clients, hosts[:2])
+    for name in ("/during", "/after"):
+        staying(f"void io.of('{name}')")
+        clients(f"connect('socket.io', {staying('port')}, 1, '{name}')")
+    leaving("io.of('/').sockets.forEach((it) => it.on('disconnect', () => "
+            "io.of('/during').emit('chat', 'during')))")
+    # No turn of the event loop lies between the close and the first of these messages.
+    leaving("void (io.close(), io.emit('chat', 'first'))")
+    becomes(lambda: leaving(CONNECTED), False)
+    leaving("void io.of('/after').emit('chat', 'after')")
+    assert "timed out" in leaving("io.timeout(1).emitWithAck('ask')")["error"]
+    leaving("void io.emit('chat', 'last')")
+    leaving.process.stdin.close()
+    assert leaving.process.wait(PATIENCE) == 0
+    becomes(lambda: clients("others()"), [["first", "last"], [], ["during"], ["after"]])
+    for name in ("/", "/during", "/after"):
+        assert staying(f"io.of('{name}').adapter.serverCount()") == 1
+    assert [server.log() for server in servers] == ["", ""]
+
+
+def test_a_closed_namespace_still_broadcasts_but_does_not_count(hosts, start, clients):
+    staying, leaving = servers = [start(host) for host in hosts[:2]]
+    for server in servers:
+        server("void (io._opts.cleanupEmptyChildNamespaces = true, io.of(/^.team/).on('connection',"
+               "(it) => it.on('disconnect', () => (globalThis.left = it.nsp).emit('chat', 'left'))))")
+        clients(f"connect('socket.io', {server('port')}, 1, '/team')")
+    wait_for_each_other(servers, "/team")
+    clients("void clients[1].socket.close()")
+    becomes(lambda: clients("others()[0]"), ["left"])
+    assert staying("io.of('/team').adapter.serverCount()") == 1
+
+    clients(f"connect('socket.io', {leaving('port')}, 1, '/team')")
+    leaving("void (left.adapter.close(), left.emit('chat', 'late'))")
+    becomes(lambda: clients("others()"), [["left", "late"], [], ["late"]])
+    assert staying("io.of('/team').fetchSockets().then((all) => all.length)") == 2
+
+
+def test_a_closed_server_without_its_daemon_logs_its_loss_and_ends(hosts, start):
+    server = start(hosts[0], timeoutMs=600_000)
+    wait_for_each_other([server])
+    server("io.close()")
+    hosts[0].stop()
+    server("void io.emit('chat', 'lost')")
+    server.process.stdin.close()
+    assert server.process.wait(PATIENCE) == 0
+    assert "were not published" in server.log()
+
+
+def test_all_rooms_needs_only_the_names_also_if_they_exceed_one_message(hosts, start, clients):
+    one, two = start_group(start, clients, hosts[:2])
+    two(f"io.of('/').sockets.forEach((it) => (it.data = 'x'.repeat({MEBIBYTE}), "
+        "it.join(Array.from({ length: 2000 }, (_, at) => String(at).padEnd(1000)))))")
+    assert one(ROOM_COUNT) == 2002  # Each socket also has a room of its own.
 
 
 def test_a_socket_that_is_being_disconnected_gets_only_what_is_addressed_to_it(hosts, start,
@@ -341,7 +400,7 @@ def test_servers_of_the_previous_release_work_with_these_and_count_only_servers(
     for server in servers:
         clients(f"connect('socket.io', {server('port')})")
     for server in servers:
-        assert server(SOCKETS) == 2
+        assert server(SOCKETS) == server(ROOM_COUNT) == 2
         assert len(server("io.timeout(30000).emitWithAck('ask')")) == 2
         assert len(server("io.serverSideEmitWithAck('who')")) == 1
 

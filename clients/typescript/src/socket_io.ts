@@ -14,8 +14,8 @@ import { Unavailable } from "./errors.js";
 import { encodeMessage } from "./json_with_bytes.js";
 import { refuseNamespace } from "./namespace.js";
 import { RemoteAcks } from "./socket_io_acks.js";
-import { ClusterLink, type Receiver } from "./socket_io_link.js";
-import { ALL, checkName, Outbox } from "./socket_io_outbox.js";
+import { ClusterLink, isContent, MAIN_NAMESPACE, type Receiver } from "./socket_io_link.js";
+import { ALL, checkName, NO_SERVER, Outbox } from "./socket_io_outbox.js";
 import type { Item, Options } from "./values.js";
 
 const NEVER_MS = 2 ** 31 - 1;
@@ -36,6 +36,11 @@ export interface SocketIoAdapter extends Adapter {
 }
 
 type Namespace = { name: string; server: object };
+// Socket.IO sets `sockets` when the main namespace has its adapter.
+type Server = { sockets?: { adapter: unknown } };
+// A request for sockets with this flag gets one entry for each room. A server of the previous
+// release ignores the flag, and its sockets have the same field.
+type RoomFlags = BroadcastOptions["flags"] & { onlyRooms?: boolean };
 type OwnSocket = { id: string; disconnect(close: boolean): void };
 // The base class has no public method that gives the matching sockets without a promise.
 type WithApply = { apply(options: BroadcastOptions, visit: (socket: OwnSocket) => void): void };
@@ -50,7 +55,7 @@ export interface AdapterFactory {
   readonly connected?: boolean;
 }
 
-/** For `io.adapter(createAdapter({ name }))`. `io.close()` closes its connections to the daemon. */
+/** For `io.adapter(createAdapter({ name }))`. `io.close()` ends its subscription at the daemon. */
 export function createAdapter(options: AdapterOptions): AdapterFactory {
   refuseNamespace();
   const unknown = Object.keys(options ?? {}).find((key) => !OPTIONS.includes(key));
@@ -63,10 +68,14 @@ export function createAdapter(options: AdapterOptions): AdapterFactory {
   };
   // Socket.IO calls it with `new`, which an arrow function does not allow.
   const factory = function (namespace: Namespace): Adapter {
+    // `io.of(name).emit` can make a namespace after `io.close()`, which must not open a link.
+    const main = (namespace.server as Server).sockets?.adapter;
+    if (namespace.name !== MAIN_NAMESPACE && main instanceof GrapevineAdapter && main.isClosed)
+      return new GrapevineAdapter(namespace, main.link, "closed");
     let link = openLinks().get(namespace.server);
     link ??= new ClusterLink(new Outbox(name, options), options.onMissed);
     links.set(namespace.server, link);
-    return new GrapevineAdapter(namespace, link);
+    return new GrapevineAdapter(namespace, link, "open");
   };
   const get = () => openLinks().size > 0 && [...links.values()].every((it) => it.isConnected);
   return Object.defineProperty(factory, "connected", { get });
@@ -74,6 +83,10 @@ export function createAdapter(options: AdapterOptions): AdapterFactory {
 
 function encodeOptions({ rooms, except = new Set(), flags = {} }: BroadcastOptions) {
   return { rooms: [...rooms], except: [...except], flags };
+}
+
+function asksForRooms({ flags }: { flags?: RoomFlags }): boolean {
+  return !!flags?.onlyRooms;
 }
 
 /**
@@ -85,13 +98,26 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
   readonly #servers = new Set<string>();
   readonly #acks = new Map<string, RemoteAcks>();
   readonly #leaving = new Set<string>(); // The sockets that `disconnectSockets` is about to end.
+  #closed?: Promise<void>;
 
   constructor(
     private readonly namespace: Namespace,
-    private readonly link: ClusterLink,
+    readonly link: ClusterLink,
+    state: "open" | "closed",
   ) {
     super(namespace, { heartbeatInterval: NEVER_MS, heartbeatTimeout: Infinity });
-    link.add(namespace.name, this);
+    if (state === "open") {
+      link.add(namespace.name, this);
+    } else {
+      this.#closed = DONE;
+      super.close(); // Stops the timers of the base class.
+      // A request must time out, and not give the empty result of a single server.
+      for (const uid of link.serversWith(namespace.name)) this.addServer(uid);
+    }
+  }
+
+  get isClosed(): boolean {
+    return !!this.#closed;
   }
 
   /** The link has announced the namespace. */
@@ -99,8 +125,10 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
 
   // eslint-disable-next-line @typescript-eslint/no-misused-promises -- `io.close` awaits it.
   override close(): Promise<void> {
+    // Socket.IO can close a namespace twice, and its name may have a new adapter by then.
+    if (this.#closed) return this.#closed;
     super.close();
-    return this.link.remove(this.namespace.name);
+    return (this.#closed = this.link.remove(this.namespace.name));
   }
 
   override broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
@@ -182,7 +210,8 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
   }
 
   async allRooms(): Promise<Set<string>> {
-    const all = { rooms: new Set<string>(), except: new Set<string>(), flags: {} };
+    const flags: RoomFlags = { onlyRooms: true };
+    const all = { rooms: new Set<string>(), except: new Set<string>(), flags };
     const sockets = (await this.fetchSockets(all)) as { rooms: Iterable<string> }[];
     return new Set(sockets.flatMap(({ rooms }) => [...rooms]));
   }
@@ -216,6 +245,10 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
       const { rooms, except, flags } = message.data.opts;
       const options = { rooms: new Set(rooms), except: new Set(except), flags };
       Adapter.prototype.broadcast.call(this, message.data.packet, options);
+    } else if (message.type === MessageType.FETCH_SOCKETS && asksForRooms(message.data.opts)) {
+      const sockets = [...this.rooms.keys()].map((room) => ({ rooms: [room] }));
+      const data = { requestId: message.data.requestId, sockets };
+      this.publishResponse(message.uid, { type: MessageType.FETCH_SOCKETS_RESPONSE, data });
     } else {
       // `this.onMessage` would count the sender as a server, even one that has ended.
       ClusterAdapter.prototype["onMessage"].call(this, message as ClusterMessage);
@@ -223,12 +256,15 @@ class GrapevineAdapter extends ClusterAdapterWithHeartbeat implements Receiver {
   }
 
   protected doPublish(message: ClusterMessage): Promise<string> {
-    this.link.send(ALL, { ...message, uid: this.link.uid });
+    if (!this.isClosed) this.link.send(ALL, { ...message, uid: this.link.uid });
+    else if (isContent(message)) this.link.send(ALL, { ...message, uid: NO_SERVER });
     return Promise.resolve("");
   }
 
   protected doPublishResponse(requester: string, response: ClusterResponse): Promise<void> {
-    this.link.send(requester, { ...response, uid: this.link.uid });
+    // The requester stops waiting for an adapter that closes, and gets nothing once it has closed.
+    if (!this.isClosed && requester !== NO_SERVER)
+      this.link.send(requester, { ...response, uid: this.link.uid });
     return DONE;
   }
 }

@@ -9,6 +9,9 @@
 // also counts as gone when our own heartbeat has come back from the daemon several times without
 // a message from it. No clock decides that, so a stall of this process or an outage of its daemon
 // drops no other server.
+//
+// A handler can still broadcast when its namespace or its server has closed. Such a message has
+// no uid, like that of an emitter, so that its sender does not count as a server again.
 import { type ClusterMessage, type ClusterResponse, MessageType } from "socket.io-adapter";
 import { toError } from "./errors.js";
 import { decodeMessage, encodeMessage } from "./json_with_bytes.js";
@@ -33,6 +36,9 @@ const RETRY_MS = 5000;
 const CLOSE_MS_MAX = 4000; // For a daemon that restarts.
 const GREETING = -1; // In the place of a heartbeat's number.
 
+/** Only `io.close()` closes this namespace. */
+export const MAIN_NAMESPACE = "/";
+
 type Missed = Extract<Item, { type: "gap" | "missed" }>;
 type Heartbeat = { uid: string; beat: number; namespaces: string[]; connection: number };
 type EndNotice = { uid: typeof NO_SERVER; ended: string; connection: number };
@@ -45,6 +51,12 @@ export interface Receiver {
   addServer(uid: string): void;
   removeServer(uid: string): void;
   deliver(message: ClusterMessage | ClusterResponse): void;
+  close(): Promise<void>;
+}
+
+/** False for what only keeps count of servers, or asks for a list, whose loss shows as a timeout. */
+export function isContent(message: ClusterMessage | ClusterResponse | Heartbeat): boolean {
+  return "data" in message && message.type !== MessageType.FETCH_SOCKETS;
 }
 
 export class ClusterLink {
@@ -53,6 +65,7 @@ export class ClusterLink {
   readonly #timer = setInterval(() => this.#sendHeartbeat(++this.#beat), HEARTBEAT_MS);
   #subscription?: Subscription;
   #will?: Will;
+  #lateOutbox?: Outbox; // For the messages after the close.
   #beat = 0;
   #isJoined = false;
   #setJoined!: () => void;
@@ -77,18 +90,35 @@ export class ClusterLink {
     return !!this.#subscription?.isConnected;
   }
 
+  /** The uids of the other servers that have this namespace. */
+  serversWith(nsp: string): string[] {
+    return [...this.#peers].filter(([, peer]) => peer.namespaces.has(nsp)).map(([uid]) => uid);
+  }
+
   add(nsp: string, adapter: Receiver): void {
     this.#adapters.set(nsp, adapter);
-    for (const [uid, { namespaces }] of this.#peers)
-      if (namespaces.has(nsp)) adapter.addServer(uid);
+    for (const uid of this.serversWith(nsp)) adapter.addServer(uid);
     if (this.#subscription) this.send(ALL, { type: MessageType.HEARTBEAT, uid: this.uid, nsp });
   }
 
   async remove(nsp: string): Promise<void> {
-    if (!this.#adapters.delete(nsp) || this.#adapters.size) return;
+    if (!this.#adapters.delete(nsp)) return;
+    if (!this.#adapters.size) return this.#close();
+    if (nsp !== MAIN_NAMESPACE) return;
+    // `io.close()` closes the others in this turn, except those that its handlers have just made.
+    await Promise.resolve();
+    await Promise.all([...this.#adapters.values()].map((adapter) => adapter.close()));
+  }
+
+  async #close(): Promise<void> {
     clearInterval(this.#timer);
     const deadline = performance.now() + CLOSE_MS_MAX;
-    if (!(await endsInTime(this.outbox.close(), { deadline }))) this.outbox.client._abandon();
+    const closed = endsInTime(this.outbox.close(), { deadline }).then((isInTime) => {
+      if (!isInTime) this.outbox.client._abandon();
+    });
+    this.#lateOutbox = this.outbox.successor(closed, CLOSE_MS_MAX);
+    await closed;
+    await endsInTime(this.#lateOutbox.flush(), { deadline });
   }
 
   /** Waits only after the start. False if the daemon has not answered since then. */
@@ -99,14 +129,14 @@ export class ClusterLink {
 
   /** Never throws. `to` is `ALL`, or the uid of a server. */
   send(to: string, message: ClusterMessage | ClusterResponse | Heartbeat): void {
-    if (this.isClosed) return;
-    // The loss of a request or a response shows as a timeout.
-    const isContent = to === ALL && "data" in message && message.type !== MessageType.FETCH_SOCKETS;
+    const needsNotice = to === ALL && isContent(message); // A lost response shows as a timeout.
+    if (this.isClosed && !needsNotice) return;
+    const outbox = this.#lateOutbox ?? this.outbox;
     try {
       const payload = encodeMessage(message);
       const isList = "type" in message && message.type === MessageType.FETCH_SOCKETS_RESPONSE;
       if (payload.length <= MESSAGE_BYTES_MAX || !isList || message.data.sockets.length < 2)
-        return this.outbox.send(to, checkSize(payload), isContent);
+        return outbox.send(to, checkSize(payload), needsNotice);
       // The requester collects the sockets of all responses, and waits for one with our uid.
       const { data } = message;
       const half = data.sockets.length >> 1;
@@ -114,7 +144,7 @@ export class ClusterLink {
       this.send(to, { ...message, uid: NO_SERVER, data: rest });
       this.send(to, { ...message, data: { ...data, sockets: data.sockets.slice(0, half) } });
     } catch (cause) {
-      this.outbox.drop(cause, isContent);
+      outbox.drop(cause, needsNotice);
     }
   }
 

@@ -57,9 +57,11 @@ export class Outbox {
   #isNotifying = false;
   #isForbidden = false; // The daemon has refused the token, so the notice waits for a message.
 
+  /** Its messages wait for `previousClosed`, so that they follow those of an earlier outbox. */
   constructor(
     private readonly name: string,
-    options: Options,
+    private readonly options: Options,
+    private readonly previousClosed?: Promise<unknown>,
   ) {
     const log = options.onError ?? ((error) => console.warn(`grapevine: ${error.message}`));
     const onError = (error: Error) => {
@@ -97,6 +99,18 @@ export class Outbox {
     this.report(new Error(`other Socket.IO servers do not get a message: ${reason}`, { cause }));
   }
 
+  /** An outbox for what follows `closed`. It keeps Node running only while messages wait. */
+  successor(closed: Promise<unknown>, timeoutMsMax: number): Outbox {
+    const timeoutMs = Math.min(this.client._session.http.timeoutMs, timeoutMsMax);
+    return new Outbox(this.name, { ...this.options, timeoutMs }, closed);
+  }
+
+  /** Waits until the messages so far are published or have failed. */
+  async flush(): Promise<void> {
+    if (this.previousClosed) await this.previousClosed;
+    await Promise.allSettled([this.#publisher.flush()]); // `#noteFailure` gets the failures.
+  }
+
   /** Waits until all messages are published or have failed. */
   close(): Promise<void> {
     if (this.#needsNotice && !this.isClosed) this.#publishNotice();
@@ -110,8 +124,9 @@ export class Outbox {
     this.#eventCount++;
     this.#waitingBytes += size;
     const release = () => void (this.#waitingBytes -= size);
+    const publish = () => this.#publisher.publish(this.topic(to), payload);
     // The publisher reports later failures itself.
-    this.#publisher.publish(this.topic(to), payload).then(release, this.report);
+    (this.previousClosed?.then(publish) ?? publish()).then(release, this.report);
   }
 
   #noteFailure({ first, error }: PublishFailure): void {
@@ -128,7 +143,7 @@ export class Outbox {
     this.#isNotifying = true;
     while (this.#needsNotice && !this.isClosed) {
       this.#publishNotice();
-      await Promise.allSettled([this.#publisher.flush()]); // `#noteFailure` gets the failures.
+      await this.flush();
       await pause();
       if (this.#isForbidden) break;
     }

@@ -83,6 +83,14 @@ const handlers = {
     const rooms = [...(await io.of("/").adapter.allRooms())];
     socket.emit("rooms", rooms.map((room) => (ids.includes(room) ? "id" : room)).sort());
   },
+  async "list the rooms of sockets whose data is no JSON"(socket) {
+    await io.serverSideEmitWithAck("keep a BigInt");
+    const rooms = await io.of("/").adapter.allRooms();
+    socket.emit(
+      "rooms",
+      NAMES.filter((name) => rooms.has(name)),
+    );
+  },
   async "ask for acknowledgements"(socket) {
     socket.emit("answers", (await ring("game")).sort(), await ring("nobody"));
     const [cy] = await io.in("cy").fetchSockets();
@@ -95,6 +103,20 @@ const handlers = {
     old.kill("SIGTERM");
     await once(old, "exit");
     socket.emit("answers", (await ring("game")).sort(), await namesIn("game"));
+  },
+  async "emit after the close of a server"(socket) {
+    const old = start("server");
+    const [port] = await once(old, "message");
+    const user = connect(`ws://127.0.0.1:${port}`, { auth: { name: "dee" }, reconnection: false });
+    await once(user, "connect");
+    await untilServers(states.length + 1);
+    const heard = once(io.of("/"), "offline");
+    old.send("close");
+    await heard;
+    await untilServers(states.length);
+    await io.serverSideEmitWithAck("heard offline");
+    socket.emit("answers", (await ring("mourners")).sort());
+    old.disconnect();
   },
   async "emit from a job"(socket) {
     const heard = once(io.of("/"), "report");
@@ -127,7 +149,24 @@ function runServer() {
   io.on("ping", (answer) => answer("pong"));
   const reported = once(io.of("/"), "report");
   io.on("reported", (answer) => reported.then(answer));
+  const offline = once(io.of("/"), "offline");
+  io.on("heard offline", (answer) => offline.then(answer));
+  io.on("keep a BigInt", (answer) => {
+    for (const socket of io.of("/").sockets.values()) socket.data.id = 1n;
+    answer();
+  });
+  const closed = once(process, "message").then(() => io.close());
   io.on("connection", (socket) => {
+    socket.on("disconnect", async (reason) => {
+      if (reason !== "server shutting down") return;
+      io.emit("leaving", socket.data.name);
+      await null;
+      io.emit("saving");
+      await closed;
+      io.emit("offline");
+      io.in(["bob", "cy"]).socketsJoin("mourners");
+      io.serverSideEmit("offline");
+    });
     socket.data.name = socket.handshake.auth.name;
     socket.join(["game", socket.data.name]);
     socket.on("run", async (name, ids) => {
