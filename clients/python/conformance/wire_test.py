@@ -213,6 +213,26 @@ class WireTest(unittest.TestCase):
                 self.runner.run(self.client.publish("t"))
             self.assertEqual(self.http._idle, [])
 
+    def test_the_late_response_to_a_cancelled_task_reaches_no_later_call_over_tcp(self) -> None:
+        async def run(client: grapevine.aio.Client, cut_at: int) -> str:
+            call = asyncio.create_task(client.publish("t"))
+            with (await asyncio.to_thread(listener.accept))[0] as first:
+                await asyncio.to_thread(first.recv, 1)
+                first.sendall(RECEIPT[:cut_at])
+                call.cancel()
+                await asyncio.wait([call])
+                call = asyncio.create_task(client.publish("t"))
+                second = (await asyncio.to_thread(listener.accept))[0]
+                await asyncio.to_thread(self.answer, second, response(202, b'{"id": "own"}'))
+                return await call
+
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(DEADLINE_SECONDS)
+        for cut_at in (0, 20, -1):
+            client = grapevine.aio.Client("test", url="http://%s:%d" % listener.getsockname())
+            self.addCleanup(client._inner.close)
+            self.assertEqual(self.runner.run(run(client, cut_at)), "own")
+
     def test_a_response_counts_although_a_busy_loop_reads_it_after_the_deadline(self) -> None:
         async def run(daemon: socket.socket, receipt: bytes) -> str:
             call = asyncio.create_task(self.client.publish("t"))

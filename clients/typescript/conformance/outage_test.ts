@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import dns from "node:dns/promises";
 import { once } from "node:events";
 import fs from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
+import { setImmediate } from "node:timers/promises";
 import { Client } from "grapevine-client";
 import { fetchByName } from "grapevine-client/fetch";
 import { Group } from "grapevine-client/testing";
@@ -20,9 +21,34 @@ async function aClosedTcpConnectionIsNotUsed(): Promise<void> {
   await using client = new Client({ url: `http://127.0.0.1:${port}` });
   for (let round = 0; round < 3; round++) {
     assert.equal(await client.request("POST", "/", {}), "hello");
-    await new Promise((resolve) => setImmediate(resolve));
+    await setImmediate();
     server.closeAllConnections();
   }
+}
+
+async function anAbortedCallLeavesItsTcpConnectionToNoOther(): Promise<void> {
+  const daemon = createServer().listen(0, "127.0.0.1");
+  await once(daemon, "listening");
+  const nextResponse = async () => (await once(daemon, "request"))[1] as ServerResponse;
+  const url = `http://127.0.0.1:${(daemon.address() as AddressInfo).port}`;
+  for (const beginning of ["", "late"]) {
+    await using client = new Client({ url });
+    const controller = new AbortController();
+    const aborted = assert.rejects(client.request("POST", "/", {}, controller), /aborted/);
+    const first = await nextResponse();
+    const { socket } = first;
+    if (beginning) await new Promise((resolve) => first.write(beginning, resolve));
+    await setImmediate().then(setImmediate); // The client reads it.
+    controller.abort();
+    await aborted;
+    const call = client.request("POST", "/", {});
+    first.end("late");
+    const second = await nextResponse();
+    assert.notEqual(second.socket, socket);
+    second.end("own");
+    assert.equal(await call, "own");
+  }
+  daemon.close();
 }
 
 async function aPartlyWrittenRequestIsRepeated(): Promise<void> {
@@ -76,6 +102,7 @@ async function aRefusalFailsASavedFollow(): Promise<void> {
 const before = process.env.GRAPEVINE_LISTS;
 process.env.GRAPEVINE_LISTS = root;
 await aClosedTcpConnectionIsNotUsed();
+await anAbortedCallLeavesItsTcpConnectionToNoOther();
 await aPartlyWrittenRequestIsRepeated();
 await aNameWithoutAnAddressWaitsForTheDaemon();
 await onlyAWholeSavedCopyIsUsed();
