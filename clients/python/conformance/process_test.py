@@ -39,11 +39,11 @@ class ProcessTest(unittest.TestCase):
         self.events = self.client.subscribe("t")
         self.client.ready()
 
-    def run_program(self, source: str) -> str:
+    def run_program(self, source: str, *arguments: str) -> str:
         """Returns what it has logged. The state folder "." has no daemon."""
         (self.folder / "program.py").write_text(textwrap.dedent(source))
         done = subprocess.run(
-            [sys.executable, "program.py"],
+            [sys.executable, "program.py", *arguments],
             cwd=self.folder,
             env={**os.environ, "GRAPEVINE_STATE": str(self.group.states[0])},
             stderr=subprocess.PIPE,
@@ -183,6 +183,14 @@ class ProcessTest(unittest.TestCase):
         """
         self.assertEqual(self.run_program(program), "")
         self.assertEqual(self.published(), ["worker"] * 8)
+
+    def test_the_library_works_whenever_eventlet_patches(self) -> None:
+        program = Path(__file__).with_name("eventlet_test.py").read_text()
+        for when in ("first", "after_import", "after_fork"):
+            with self.subTest(when):
+                # eventlet complains of all locks that are older than its patch.
+                logged = re.sub(r".* were not greened.*\n", "", self.run_program(program, when))
+                self.assertRegex(logged, r"\A.*0 to 0 were not published.*\n\Z")
 
     def test_a_thread_of_the_library_does_not_inherit_the_deadline_of_a_call(self) -> None:
         class InheritingThread(threading.Thread):

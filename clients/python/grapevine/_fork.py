@@ -6,8 +6,9 @@ the parent. So the child closes its copies of all sockets, and every client repl
 
 The child connects when it first needs the daemon, because most children never do.
 
-gunicorn lets gevent patch `threading` after the fork. Locks from before that do not exclude one
-greenlet from another, so the child replaces them again if the library has no thread there yet.
+gevent and eventlet may patch `threading` after the import, or after the fork as in gunicorn. Locks
+from before that do not exclude one greenlet from another, so the process replaces them if the
+library has no thread there yet.
 """
 
 import contextvars
@@ -34,7 +35,7 @@ _lock = threading.RLock()  # Held during a fork, so that the child knows all of 
 _sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
 _watchers: weakref.WeakSet[Inherited] = weakref.WeakSet()
 _process_id = os.getpid()
-_lock_factory: object = None  # What has made the locks of a child, until it starts a thread.
+_lock_factory: object = threading.Lock  # What has made the locks, until the first thread starts.
 parents_instances: dict[str, int] = {}  # The processes that have them, by service.
 
 
@@ -141,6 +142,9 @@ def _has_ended(process_id: int, parent_id: int) -> bool:
 
 
 if hasattr(os, "register_at_fork"):
+    # The patch of eventlet replaces `_lock`, so the hooks must not be its bound methods.
     os.register_at_fork(
-        before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_after_fork_in_child
+        before=lambda: _lock.acquire(),
+        after_in_parent=lambda: _lock.release(),
+        after_in_child=_after_fork_in_child,
     )

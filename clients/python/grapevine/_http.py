@@ -1,5 +1,6 @@
 """Requests to the daemon, and the rules for repeating them."""
 
+import _socket
 import abc
 import contextlib
 import functools
@@ -46,7 +47,10 @@ def pauses() -> Iterator[float]:
 def cut(connection: socket.socket) -> None:
     """Wakes the thread that waits for it. TLS's own `shutdown` is not safe for that."""
     with contextlib.suppress(OSError):  # It has ended already.
-        socket.socket.shutdown(connection, socket.SHUT_RDWR)
+        if hasattr(socket.socket, "shutdown"):
+            socket.socket.shutdown(connection, socket.SHUT_RDWR)
+        else:  # A plain socket of eventlet wraps a real one, and its TLS socket is one.
+            _socket.socket.shutdown(getattr(connection, "fd", connection), socket.SHUT_RDWR)
 
 
 def _limit(connection: socket.socket, deadline: Deadline) -> None:
@@ -128,14 +132,18 @@ class _Connection(abc.ABC):
     def __init__(self, endpoint: Endpoint, connected: socket.socket) -> None:
         self.endpoint, self.socket = endpoint, connected
         self.used_at = time.monotonic()
-        self._poller = select.poll()
-        self._poller.register(connected, select.POLLIN)
+        # eventlet removes `poll`. Its `select`, unlike Python's, takes descriptors above 1023.
+        self._poller = select.poll() if hasattr(select, "poll") else None
+        if self._poller:
+            self._poller.register(connected, select.POLLIN)
 
     def is_usable(self) -> bool:
         if time.monotonic() - self.used_at > _IDLE_SECONDS_MAX:
             return False
         # Nothing arrives on an idle connection but its end.
-        return not self._poller.poll(0)
+        if self._poller:
+            return not self._poller.poll(0)
+        return not select.select([self.socket], [], [], 0)[0]
 
     def close(self) -> None:
         self.socket.close()
