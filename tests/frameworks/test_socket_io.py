@@ -296,7 +296,8 @@ def test_a_closed_namespace_still_broadcasts_but_does_not_count(hosts, start, cl
     staying, leaving = servers = [start(host) for host in hosts[:2]]
     for server in servers:
         server("void (io._opts.cleanupEmptyChildNamespaces = true, io.of(/^.team/).on('connection',"
-               "(it) => it.on('disconnect', () => (globalThis.left = it.nsp).emit('chat', 'left'))))")
+               "(it) => it.on('disconnect',"
+               "() => (globalThis.left = it.nsp).emit('chat', 'left'))))")
         clients(f"connect('socket.io', {server('port')}, 1, '/team')")
     wait_for_each_other(servers, "/team")
     clients("void clients[1].socket.close()")
