@@ -126,7 +126,7 @@ class Admission(Case):
         self.rule("evict", "stolen")
         running.expect("out", "two and one")
         becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
-        away.start().expect("out", "two and ")
+        away.start().expect("out", "two and one")
         self.register(self.one, "web")
         running.expect("out", "one two and one")
 

@@ -86,7 +86,7 @@ class WithDaemon(unittest.TestCase):
                      "subscribe --timeout 0.2s", "subscribe --timeout 0.2"):
             code, _, err = self.daemon.run(*line.split(), timeout=PATIENCE)
             self.assertEqual(code, TIMED_OUT, line)
-            self.assertRegex(err, r"^error: 0 of \d (instances|events arrived in 0.2 s)")
+            self.assertRegex(err, r"^error: 0 (of 1 instances|events arrived in 0.2 s)")
 
     def test_a_token_has_its_rights_until_it_is_revoked(self) -> None:
         code, token, err = self.daemon.run("token", "create", "--scope", "read", "monitor",
