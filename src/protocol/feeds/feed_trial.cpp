@@ -55,7 +55,8 @@ std::optional<FeedOutrun> FeedTrial::judge_datagrams(Instant now, Duration inter
     if (!has_caught_up && now - sample_start_ < interval) return std::nullopt;
     const Yielded feed = *std::exchange(yielded_, std::nullopt);
     const std::uint64_t rate = sample_rate(now);
-    if (rate > feed.rate) return FeedOutrun{feed.source, feed.rate, rate};
+    if (rate > kOutrunFactor * feed.rate) return FeedOutrun{feed.source, feed.rate, rate};
+    if (rate > feed.rate) return std::nullopt;
     // The source or the network is down, which says nothing about TCP.
     if (rate == 0) backoff_end_ = now;
     // A short backlog takes a round trip whatever its size, so its rate is too low to compare.

@@ -45,6 +45,10 @@ public:
     /// Nothing special in this value. A connection on a lossy path slows down within seconds.
     static constexpr int kProvenIntervals = 30;
 
+    /// On an overloaded host both ways are slow, and either can win narrowly. A path that is bad
+    /// for TCP leaves it a sixth or less.
+    static constexpr std::uint64_t kOutrunFactor = 3;
+
     /// New bytes of the stream have arrived, by either way.
     void count(std::size_t bytes) { sample_bytes_ += bytes; }
     /// The stream has just fallen behind, or its feed could not have brought anything until now.
@@ -66,7 +70,7 @@ public:
     /// event that is known to exist.
     void yield(Instant now, Duration interval, MemberId source, std::uint64_t known);
     /// Call it regularly while events are missing, and when some have arrived. `head` is the first
-    /// missing event. Has a result once for each trial that datagrams win.
+    /// missing event. Has a result once for each trial that datagrams win by kOutrunFactor.
     [[nodiscard]] std::optional<FeedOutrun> judge_datagrams(Instant now, Duration interval,
                                                             std::uint64_t head);
 

@@ -33,7 +33,7 @@ struct FeedTrials : ::testing::Test {
     Duration backoff() {
         EXPECT_TRUE(feed(kSlow));
         const Instant begun = now;
-        EXPECT_TRUE(datagrams(kSlow + 1));
+        EXPECT_FALSE(datagrams(kSlow + 1));
         while (!trial.allows_feed(now)) now += 1s;
         return now - begun;
     }
@@ -47,6 +47,15 @@ TEST_F(FeedTrials, a_feed_that_is_behind_for_an_interval_yields_unless_it_is_fas
     EXPECT_TRUE(trial.allows_feed(now));
     EXPECT_TRUE(feed(FeedTrial::kFastRate - 1));
     EXPECT_FALSE(trial.allows_feed(now));
+}
+
+TEST_F(FeedTrials, the_path_is_blamed_only_if_datagrams_are_clearly_faster) {
+    for (const std::size_t more : {0U, 1U}) {
+        EXPECT_TRUE(feed(kSlow));
+        EXPECT_EQ(datagrams((FeedTrial::kOutrunFactor * kSlow) + more), more == 1);
+        EXPECT_FALSE(trial.allows_feed(now));
+        now += 1h;
+    }
 }
 
 TEST_F(FeedTrials, the_backoff_doubles_up_to_its_limit_and_begins_again_after_good_service) {
