@@ -78,6 +78,10 @@ void NoteWriter::look_at_instances(Instant now) {
                              old->second.note.kind == trouble.kind &&
                              (!trouble.check || old->second.note.status == trouble.status);
         Note note = is_same ? old->second : Note{.note = {}, .age = {now, std::nullopt, now}};
+        // After the restore of its host, an instance stays out until its checks have run.
+        if (!is_same && trouble.kind == NoteKind::drained && bulletin_.drain &&
+            !local_.host_drain())
+            note.age.adopted_ms = bulletin_.drain->since_ms;
         note.note.number = trouble.number;
         note.note.status = trouble.status;
         note.note.kind = trouble.kind;
