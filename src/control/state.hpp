@@ -47,10 +47,11 @@ struct KeyVersion {
     StateType type = StateType::value;
     /// The bytes of a value, the digits of a counter, or the elements of a set with blanks between.
     std::string value{};
-    bool is_cut = false;     ///< `value` is only the beginning.
-    std::uint64_t hash = 0;  ///< The hash of the whole value, which tells cut ones apart.
-    MemberId writer{};       ///< Nobody for counters, sets and values that have expired.
-    std::string host{};      ///< The writer's name, if it was known.
+    bool is_cut = false;        ///< `value` is only the beginning.
+    std::uint64_t hash = 0;     ///< The hash of the whole value, which tells cut ones apart.
+    MemberId writer{};          ///< Nobody for counters, sets and values that have expired.
+    std::string host{};         ///< The writer's name, if it was known.
+    bool is_after_gap = false;  ///< Versions directly before it may be missing.
 };
 
 struct KeyHistoryView {

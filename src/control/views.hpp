@@ -130,6 +130,7 @@ struct OverlayView {
     /// Patterns whose events this daemon sends to their subscribers only.
     std::vector<std::string> subscriber_topics;
     std::string zone_label{};
+    std::vector<std::string> history_prefixes{};
     std::string service_policy{};  ///< Empty: none is set.
     std::string cipher;
     Labels labels;

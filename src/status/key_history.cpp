@@ -34,6 +34,12 @@ bool cut_value(std::string& value, std::size_t bytes_max) {
     return true;
 }
 
+/// There are at least two.
+void drop_oldest(std::vector<control::KeyVersion>& versions) {
+    versions.pop_back();
+    versions.back().is_after_gap = true;
+}
+
 }  // namespace
 
 void fields(auto& coder, Of<KeyHistory::Row> auto& row) {
@@ -49,6 +55,9 @@ void fields(auto& coder, Of<KeyHistory::Row> auto& row) {
         coder.fixed("version.writer", version.writer);
         coder.sized("version.host", version.host, kNoCountMax);
     });
+    if (!coder.has_rest(std::ranges::any_of(row.versions, &control::KeyVersion::is_after_gap)))
+        return;
+    for (auto& version : row.versions) coder.flag("version.is_after_gap", version.is_after_gap);
 }
 
 KeyHistory::KeyHistory(std::string overlay, std::vector<std::string> prefixes,
@@ -75,12 +84,12 @@ bool KeyHistory::has_room() const {
 void KeyHistory::replace(const std::string& key, Row row) {
     if (const auto old = rows_.extract(key)) {
         bytes_ -= cost_of_row(key, old.mapped());
-        by_last_change_.erase({old.mapped().versions.front().at_ms, key});
+        drop_order_.erase(place_of(key, old.mapped()));
     }
     unsaved_.insert(key);
     if (row.versions.empty()) return;
     bytes_ += cost_of_row(key, row);
-    by_last_change_.emplace(row.versions.front().at_ms, key);
+    drop_order_.insert(place_of(key, row));
     rows_.emplace(key, std::move(row));
 }
 
@@ -96,10 +105,30 @@ void KeyHistory::observe(const std::string& key, control::KeyVersion present) {
     };
     if (versions.empty() ? present.is_deleted : content(versions.front()) == content(present))
         return;
-    if (versions.size() == kKeyVersionsMax) versions.pop_back();
+    if (versions.size() == kKeyVersionsMax) drop_oldest(versions);
     versions.insert(versions.begin(), std::move(present));
     replace(key, {std::move(versions)});
-    while (bytes_ > kKeyHistoryBytesMax) replace(std::string(by_last_change_.begin()->second), {});
+    while (bytes_ > kKeyHistoryBytesMax) make_room_for(key);
+}
+
+KeyHistory::Place KeyHistory::place_of(const std::string& key, const Row& row) {
+    const Loss loss = row.versions.front().is_deleted ? Loss::deleted_key
+                      : row.versions.size() > 1       ? Loss::old_version
+                                                      : Loss::whole_key;
+    return {loss, row.versions.front().at_ms, key};
+}
+
+void KeyHistory::make_room_for(const std::string& key) {
+    // One row is far smaller than the limit, so there is another one.
+    auto first = drop_order_.begin();
+    if (first->key == key) ++first;
+    const Place victim = *first;
+    std::vector<control::KeyVersion> versions;
+    if (victim.loss == Loss::old_version) {
+        versions = versions_of(victim.key);
+        drop_oldest(versions);
+    }
+    replace(victim.key, {std::move(versions)});
 }
 
 void KeyHistory::wipe(const std::string& prefix, std::int64_t before_ms) {

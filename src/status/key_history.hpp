@@ -41,6 +41,15 @@ public:
     /// Whether a further key with the longest value displaces none.
     [[nodiscard]] bool has_room() const;
 
+    /// Whether this daemon may have missed the versions before one that it sees at `now_ms`: that
+    /// one was written before the daemon's start, or has come late, as after a partition.
+    [[nodiscard]] static bool may_follow_gap(std::int64_t written_ms, std::int64_t started_ms,
+                                             std::int64_t now_ms) {
+        // A write spreads within a second, and a comparison repairs a lost one within a few.
+        constexpr std::int64_t kLateMs = 5000;
+        return written_ms < started_ms || now_ms - written_ms > kLateMs;
+    }
+
     /// `present` has the whole value; this sets its hash and cuts it. Only for a covered key.
     void observe(const std::string& key, control::KeyVersion present);
     /// Removes the older versions below the prefix, and ignores such versions from now on.
@@ -64,13 +73,25 @@ public:
     };
 
 private:
+    /// What a row gives up when the history is full, the smallest loss first.
+    enum class Loss : std::uint8_t { deleted_key, old_version, whole_key };
+    struct Place {
+        Loss loss = Loss::whole_key;
+        std::int64_t changed_at_ms = 0;
+        std::string key;
+        friend auto operator<=>(const Place&, const Place&) = default;
+    };
+
+    [[nodiscard]] static Place place_of(const std::string& key, const Row& row);
+    /// Drops something of another key.
+    void make_room_for(const std::string& key);
     /// The only way to change a row. One without versions is erased.
     void replace(const std::string& key, Row row);
 
     std::string overlay_;
     std::vector<std::string> prefixes_;
     std::map<std::string, Row> rows_;
-    std::set<std::pair<std::int64_t, std::string>> by_last_change_;
+    std::set<Place> drop_order_;
     std::size_t bytes_ = 0;
     std::map<std::string, std::int64_t> wiped_before_ms_;  ///< By prefix.
     std::set<std::string> unsaved_;

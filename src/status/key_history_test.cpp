@@ -81,6 +81,41 @@ TEST_F(KeyHistoryTest, when_it_is_full_the_key_that_has_not_changed_for_longest_
     EXPECT_EQ(values("flags/first"), (Texts{"off", "on"}));
 }
 
+TEST_F(KeyHistoryTest, when_it_is_full_deleted_keys_go_first_and_then_old_values_of_others) {
+    const std::string longest(kKeyVersionBytesMax, 'x');
+    put("flags/calm", "on");
+    for (const std::string& value : {longest, std::string("b")}) put("flags/changed", value);
+    put("flags/gone", longest);
+    history.observe("flags/gone", {.at_ms = ++now_ms, .is_deleted = true});
+    for (int count = 0; !values("flags/gone").empty(); ++count)
+        put("flags/" + std::to_string(count), longest);
+    EXPECT_EQ(values("flags/changed").size(), 2U);
+    for (int count = 0; values("flags/changed").size() == 2; ++count)
+        put("flags/more" + std::to_string(count), longest);
+    EXPECT_EQ(values("flags/changed"), Texts{"b"});
+    EXPECT_TRUE(history.versions_of("flags/changed").front().is_after_gap);
+    EXPECT_EQ(values("flags/calm"), Texts{"on"});
+}
+
+TEST_F(KeyHistoryTest, gaps_and_dropped_values_are_marked_also_after_a_restart) {
+    const auto marks = [this] {
+        std::string text;
+        for (const auto& each : history.versions_of("flags/a"))
+            text += each.is_after_gap ? '!' : '.';
+        return text;
+    };
+    for (std::size_t count = 1; count < kKeyVersionsMax; ++count)
+        put("flags/a", std::to_string(count));
+    history.observe("flags/a", {.at_ms = ++now_ms, .value = "late", .is_after_gap = true});
+    EXPECT_EQ(marks(), "!.........");
+    put("flags/a", "next");
+    restart();
+    EXPECT_EQ(marks(), ".!.......!");
+    EXPECT_TRUE(KeyHistory::may_follow_gap(999, 1000, 1001));
+    EXPECT_FALSE(KeyHistory::may_follow_gap(1000, 1000, 6000));
+    EXPECT_TRUE(KeyHistory::may_follow_gap(1000, 1000, 6001));
+}
+
 TEST_F(KeyHistoryTest, a_wipe_removes_the_older_values_below_its_prefix_from_the_disk) {
     put("flags/secret/a", "old");
     put("flags/secret/b", "old");

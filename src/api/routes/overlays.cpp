@@ -163,6 +163,8 @@ void add_fields(AnswerFields& to, const control::OverlayView& overlay) {
     to.add("dissemination", overlay.dissemination,
            {.about = "Empty in a gossiperl overlay.", .one_of = {"tree", "rumor", ""}});
     to.add_optional("zone_label", overlay.zone_label);
+    to.add_optional("history_prefixes", overlay.history_prefixes,
+                    {"This daemon records the values of the keys below these."});
     to.add_optional("service_policy", overlay.service_policy);
     to.add_optional("subscriber_topics", overlay.subscriber_topics,
                     {"Absent if all members receive all events."});

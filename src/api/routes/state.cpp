@@ -241,6 +241,9 @@ void add_fields(AnswerFields& to, const control::KeyVersion& version) {
     to.add_bytes("value", version.value,
                  {"Of a counter its digits, and of a set its elements with blanks between them."});
     to.add("is_cut", version.is_cut, {"This is only the beginning of the value."});
+    to.add_optional("is_after_gap", version.is_after_gap,
+                    {"Versions directly before it may be missing: they were dropped, or this "
+                     "daemon was away."});
     to.add_if(version.writer != kNobody, "writer", version.writer, {"The id of a member."});
     to.add_optional("host", version.host, {"The name of that member, if it is known."});
 }

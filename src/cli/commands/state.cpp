@@ -95,9 +95,14 @@ std::string versions_table(const json::value& answer, const Paint& paint) {
                (truth_at(version, "is_cut") ? colours(Style::warning, " (cut)") : "");
     };
     const json::array& newest_first = items_at(answer, "versions");
+    const Show marked = [&value](const json::value& version, const Paint& colours) {
+        const bool has_gap = truth_at(version, "is_after_gap");
+        return value(version, colours) +
+               (has_gap ? colours(Style::warning, " (values before it may be missing)") : "");
+    };
     return table_of(
         json::array(newest_first.rbegin(), newest_first.rend()),
-        {{"TIME", "", {}, time}, {"HOST", "", {}, host}, {"VALUE", "", {}, value, kFlowing}},
+        {{"TIME", "", {}, time}, {"HOST", "", {}, host}, {"VALUE", "", {}, marked, kFlowing}},
         paint);
 }
 

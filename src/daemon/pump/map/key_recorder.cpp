@@ -27,7 +27,13 @@ KeyRecorder::~KeyRecorder() {
 
 void KeyRecorder::start(status::KeyHistory history) {
     history_ = std::move(history);
+    started_ms_ = now_ms();
     observe_all();
+}
+
+std::int64_t KeyRecorder::now_ms() const {
+    return static_cast<std::int64_t>(
+        std::as_const(pump_.overlay).node().moment(pump_.loop.now()).unix_ms);
 }
 
 control::KeyVersion KeyRecorder::present_version(const std::string& key) const {
@@ -69,7 +75,10 @@ control::KeyVersion KeyRecorder::with_host(control::KeyVersion version) const {
 }
 
 void KeyRecorder::observe(const std::string& key) {
-    if (history_.covers(key)) history_.observe(key, with_host(present_version(key)));
+    if (!history_.covers(key)) return;
+    control::KeyVersion version = with_host(present_version(key));
+    version.is_after_gap = status::KeyHistory::may_follow_gap(version.at_ms, started_ms_, now_ms());
+    history_.observe(key, std::move(version));
 }
 
 void KeyRecorder::observe_all() {

@@ -33,6 +33,7 @@ public:
         const control::HistoryQuestion& question);
 
 private:
+    [[nodiscard]] std::int64_t now_ms() const;
     [[nodiscard]] control::KeyVersion present_version(const std::string& key) const;
     /// A member can be unknown when its value arrives, as just after a start.
     [[nodiscard]] control::KeyVersion with_host(control::KeyVersion version) const;
@@ -43,6 +44,7 @@ private:
     const PumpContext& pump_;
     status::KeyHistory history_{"", {}, {}};
     Instant tick_at_{};
+    std::int64_t started_ms_ = 0;
 };
 
 }  // namespace grapevine::daemon
