@@ -243,7 +243,7 @@ Api::Api(control::Control& control, TokenBook& tokens, Options options)
 Api::~Api() = default;
 
 void Api::handle(Instant now, Request request, std::shared_ptr<Exchange> exchange) {
-    service_->reap_streams();
+    service_->reap_streams(now);
     if (auto origin = allowed_origin(request, service_->options().origins)) {
         exchange = readable_by(*std::move(origin), std::move(exchange));
         if (request.method == "OPTIONS") return exchange->reply(preflight_response());

@@ -78,6 +78,8 @@ public:
     virtual void close() = 0;
     /// Calls `gone` once, when the peer has disconnected.
     virtual void on_closed(std::function<void()> gone) = 0;
+    /// The server has disconnected the peer, because it accepted no data.
+    [[nodiscard]] virtual bool has_timed_out() const { return false; }
 };
 
 /// An open WebSocket. The server handles pings, fragments and the check for UTF-8, and refuses
@@ -95,6 +97,7 @@ public:
     /// Sends the pending messages, then a close frame with this status (RFC 6455, section 7.4).
     virtual void close(std::uint16_t status, std::string_view reason) = 0;
     virtual void on_closed(std::function<void()> gone) = 0;
+    [[nodiscard]] virtual bool has_timed_out() const { return false; }
 };
 
 /// Answers one request. Exactly one of the three functions is called, once, now or later. On a

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 
 // The limits that this folder enforces. docs/reference/limits.md lists those that users
@@ -104,5 +105,11 @@ inline constexpr std::size_t kLabPendingBytesMax = 64 * 1024;
 /// Bytes of the id with which a change of a counter counts once.
 /// At the limit: refused.
 inline constexpr std::size_t kRequestIdBytesMax = 256;
+
+/// Clients that were disconnected because they did not read, and that are still listed.
+/// At the limit: the oldest is no longer listed.
+inline constexpr std::size_t kGivenUpClientsMax = 100;
+/// How long they stay listed: longer than the warning about their losses lasts.
+inline constexpr std::chrono::minutes kGivenUpTime(10);
 
 }  // namespace grapevine

@@ -103,6 +103,7 @@ const std::vector<Example> kExamples = {
     {"listScrapeTargets", "/v1/overlays/a/prometheus-sd", ""},
     {"openSession", "/v1/overlays/a/sessions", ""},
     {"putSubscription", "/v1/overlays/a/sessions/ID/subscriptions/1", R"({"topics":["t"]})"},
+    {"reportProgress", "/v1/overlays/a/sessions/ID/progress", R"({"positions":{"1":"ab-1"}})"},
     {"putLookup", "/v1/overlays/a/sessions/ID/lookups/1", R"({"name":"db"})"},
     {"putFollowedKeys", "/v1/overlays/a/sessions/ID/keys/1", R"({"prefix":"c"})"},
     {"putRegistration", "/v1/overlays/a/sessions/ID/registrations/1", R"({"name":"web"})"},

@@ -148,8 +148,16 @@ void Service::close_streams() {
     for (const auto& stream : streams_) stream->end("shutting_down");
 }
 
-void Service::reap_streams() {
-    std::erase_if(streams_, [](const auto& stream) { return stream->can_be_freed(); });
+void Service::reap_streams(Instant now) {
+    std::erase_if(given_up_, [&](const GivenUp& each) { return now - each.at >= kGivenUpTime; });
+    std::erase_if(streams_, [&](const auto& stream) {
+        if (!stream->can_be_freed()) return false;
+        if (const auto& client = stream->given_up_client()) {
+            if (given_up_.size() == kGivenUpClientsMax) given_up_.erase(given_up_.begin());
+            given_up_.push_back({stream->overlay(), *client, now});
+        }
+        return true;
+    });
 }
 
 void Service::reply_list(const CallPointer& call, std::string head, const std::string& tail,
@@ -163,13 +171,13 @@ void Service::reply_list(const CallPointer& call, std::string head, const std::s
 void Service::advance(Instant now) {
     now_ = now;
     for (const std::string& login : logins_.expire(now)) end_streams_of_token(login);
-    reap_streams();
+    reap_streams(now);
     for (const auto& stream : streams_) {
         if (stream->heartbeat_at > now) continue;
         stream->advance();
         stream->heartbeat_at = now + stream->heartbeat_period();
     }
-    reap_streams();
+    reap_streams(now);
 }
 
 Instant Service::deadline() const {

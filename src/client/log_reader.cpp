@@ -55,6 +55,21 @@ void LogReader::account(control::ClientProgram program, const control::Backlog* 
     if (!backlog_->topics.empty()) log_->watch(backlog_);
 }
 
+void LogReader::expect_progress(const control::Backlog* earlier) {
+    backlog_->progress =
+        earlier != nullptr && earlier->progress ? *earlier->progress : control::ReadProgress();
+    backlog_->progress->rewind(has_lost_position_ ? 0 : offset());
+}
+
+void LogReader::read_to(const Cursor& position) {
+    if (backlog_->progress && position.life == log_->life())
+        backlog_->progress->read_to(log_->now(), position.offset);
+}
+
+void LogReader::note_sent(std::uint64_t offset, std::uint64_t count) {
+    if (backlog_->progress) backlog_->progress->sent(offset, count, [this] { return log_->now(); });
+}
+
 /// Earlier events must be in the cursor, or they would be delivered after a restart.
 void LogReader::skip_to(std::uint64_t offset) {
     constexpr std::size_t kStepItems = 1000;  // Nothing special in this value.
@@ -204,9 +219,15 @@ bool LogReader::take_together(const LogItem& item, const LogItem::Event& event) 
             return false;
         Bytes chosen;
         if (wanted < entries.count) {
+            std::uint64_t offset = item.offset;
             entries.for_each([&](const BatchEntry& entry) {
-                append_batch_entry(chosen, is_wanted(entry) ? entry : BatchEntry());
+                const bool is_sent = is_wanted(entry);
+                append_batch_entry(chosen, is_sent ? entry : BatchEntry());
+                if (is_sent) note_sent(offset, 1);
+                ++offset;
             });
+        } else {
+            note_sent(item.offset, wanted);
         }
         has_items_ = true;
         cursor_.at.offset = item.offset;
@@ -240,6 +261,7 @@ void LogReader::take_event(const LogItem& item, const LogItem::Event& event) {
     }
     if (!topics_.matches(event.topic())) return cursor_.hold_back(id_);
     if (is_older) return withhold(id_, Position::due);
+    note_sent(item.offset, 1);
     emit(item, &id_);
 }
 

@@ -77,6 +77,10 @@ public:
     /// that this one continues, or null.
     void account(control::ClientProgram program, const control::Backlog* earlier = nullptr);
     [[nodiscard]] const control::Backlog& backlog() const { return *backlog_; }
+    /// From now on, events count as waiting until `read_to` passes them. Only with sequences.
+    void expect_progress(const control::Backlog* earlier);
+    /// The application has taken the items before this position.
+    void read_to(const Cursor& position);
 
     /// Gives `sink` the next items, out of at most `items_max` and about `bytes_max` of the log.
     /// False if there was none.
@@ -107,6 +111,7 @@ private:
     void take_events(const control::LogItem& item, const control::LogItem::Event& event);
     bool take_together(const control::LogItem& item, const control::LogItem::Event& event);
     void take_gap(WallTime seen_at, Gap gap);
+    void note_sent(std::uint64_t offset, std::uint64_t count);
     void withhold(const control::EventId& id, Position position);
     void emit(const control::LogItem& item, const control::EventId* id = nullptr);
     void emit(const Missed& missed);

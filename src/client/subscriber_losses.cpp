@@ -94,6 +94,22 @@ std::optional<control::Condition> SubscriberLosses::condition(Instant now,
         "retention_bytes. This ends seven minutes after the last loss"};
 }
 
+std::optional<control::Condition> SubscriberLosses::stuck_condition(
+    Instant now, const std::string& overlay) const {
+    for (const auto& weak : backlogs_) {
+        const auto backlog = weak.lock();
+        if (!backlog || !backlog->progress || !backlog->progress->is_stuck(now)) continue;
+        return control::Condition{
+            control::ConditionKind::subscriber_stuck,
+            {overlay},
+            fmt::format(
+                "a program has taken no event for two minutes, although events of {} wait for it",
+                fmt::join(backlog->topics, ", ")),
+            "'grapevine clients' on that host names it; restart it, and give its calls a timeout"};
+    }
+    return std::nullopt;
+}
+
 std::vector<std::string> SubscriberLosses::take_reports() {
     return std::exchange(reports_, {});
 }

@@ -31,6 +31,9 @@ public:
     /// There is one for all subscribers, so that a restarted program makes no new alert.
     [[nodiscard]] std::optional<control::Condition> condition(Instant now,
                                                               const std::string& overlay) const;
+    /// The warning for the first subscription whose application takes no events any more.
+    [[nodiscard]] std::optional<control::Condition> stuck_condition(
+        Instant now, const std::string& overlay) const;
     /// Lines for the log that name the programs: one in kLossWarningTime for a subscription.
     [[nodiscard]] std::vector<std::string> take_reports();
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "control/read_progress.hpp"
 
 // The programs that are attached to this daemon, and what they have not read yet.
 namespace grapevine::control {
@@ -34,6 +35,7 @@ struct Backlog {
     std::uint64_t counted_from = 0;
     std::uint64_t missed_events = 0;  ///< Events of its topics that left the log unread.
     std::optional<Instant> reported_at{};
+    std::optional<ReadProgress> progress{};  ///< Only if its library reports what was read.
 };
 
 /// One stream, with all its subscriptions.
@@ -47,12 +49,27 @@ struct ClientView {
     std::uint64_t missed_events = 0;
     std::uint64_t behind_items = 0;  ///< Unread items in the log, whatever their topics.
     std::int64_t behind_ms = 0;      ///< The age of the oldest unread item.
+    /// Its library says how far the application has read. The next three fields are of the
+    /// events that were sent, and are not read yet.
+    bool reports_progress = false;
+    std::uint64_t waiting_events = 0;
+    std::uint64_t waiting_from = UINT64_MAX;  ///< The offset of the oldest.
+    Instant moved_at = kNever;                ///< See ReadProgress.
+    /// How long ago the daemon has disconnected it, because it did not read.
+    std::optional<std::int64_t> ended_ms{};
 
     void add(const Backlog& backlog) {
         topics.insert(topics.end(), backlog.topics.begin(), backlog.topics.end());
         prefixes.insert(prefixes.end(), backlog.prefixes.begin(), backlog.prefixes.end());
         offset = std::min(offset, backlog.offset);
         missed_events += backlog.missed_events;
+        if (!backlog.progress) return;
+        reports_progress = true;
+        if (const auto from = backlog.progress->waiting_from()) {
+            waiting_events += backlog.progress->waiting_count();
+            waiting_from = std::min(waiting_from, *from);
+            moved_at = std::min(moved_at, backlog.progress->moved_at());
+        }
     }
 };
 

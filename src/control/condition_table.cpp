@@ -235,6 +235,11 @@ constexpr ConditionRule kConditionRules[] = {
      "in the last seven minutes a program on this host has read so slowly that events of its "
      "topics were dropped",
      "`grapevine clients` on this host names it; repair it, or raise `retention_bytes`"},
+    {ConditionKind::subscriber_stuck, "subscriber_stuck", Severity::warning,
+     ConditionScope::overlay,
+     "a program on this host has read events before, and has taken none for two minutes although "
+     "some wait; only the libraries for Python, Node, Go and Java report that",
+     "find it with `grapevine clients`, and restart it"},
     {ConditionKind::wipe_ahead, "wipe_ahead", Severity::error, ConditionScope::overlay,
      "a wipe of the shared map is dated more than a minute ahead, so its keys cannot be "
      "written",

@@ -67,6 +67,7 @@ enum class ConditionKind : std::uint8_t {
     settings_differ,
     state_restored,
     subscriber_losing,
+    subscriber_stuck,
     wipe_ahead,
     writes_refused,
     xds_instance_unfit,

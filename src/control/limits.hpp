@@ -164,6 +164,9 @@ inline constexpr std::size_t kProblemDetailsMax = 20;
 /// Bytes of the history of one overlay, in memory and on the disk.
 /// At the limit: the host or service with the most entries loses its oldest.
 inline constexpr std::size_t kHistoryBytesMax = std::size_t{4} * 1024 * 1024;
+/// Separate ranges of the log whose events wait for the application of one subscription.
+/// At the limit: the last range grows, so its count can be too high while it is being read.
+inline constexpr std::size_t kUnreadRangesMax = 1024;
 /// Values in the history of one key.
 /// At the limit: its oldest is removed.
 inline constexpr std::size_t kKeyVersionsMax = 10;
@@ -171,7 +174,7 @@ inline constexpr std::size_t kKeyVersionsMax = 10;
 /// At the limit: the beginning is kept, and marked as cut.
 inline constexpr std::size_t kKeyVersionBytesMax = 4096;
 /// Bytes of the histories of all keys of one overlay, in memory and on the disk.
-/// At the limit: the key that has not changed for longest loses its history.
+/// At the limit: deleted keys go first, then the old values of other keys, and then whole keys.
 inline constexpr std::size_t kKeyHistoryBytesMax = std::size_t{8} * 1024 * 1024;
 /// Prefixes in `history_prefixes`.
 /// At the limit: the configuration is refused.

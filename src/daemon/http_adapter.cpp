@@ -30,6 +30,7 @@ public:
         : loop_(loop), stream_(std::move(stream)) {}
 
     std::size_t pending_bytes() const override { return stream_->pending_bytes(); }
+    bool has_timed_out() const override { return stream_->has_timed_out(); }
     void on_drained(std::function<void()> wake) override { stream_->on_drained(std::move(wake)); }
     void on_closed(std::function<void()> gone) override {
         gone_ = std::make_shared<std::function<void()>>(std::move(gone));

@@ -25,6 +25,7 @@ std::span<const Removal> removals() {
         Removal{"answerQuery", nothing},
         Removal{"openSession", nothing},
         Removal{"putSubscription", nothing},
+        Removal{"reportProgress", nothing},
         Removal{"putLookup", nothing},
         Removal{"putFollowedKeys", nothing},
         Removal{"putHandler", nothing},

@@ -35,7 +35,7 @@ control::ClientProgram program_of(const Call& call) {
 void add_fields(AnswerFields& to, const control::ClientView& client) {
     static constexpr std::array<std::string_view, 3> kKinds = {"session", "stream", "websocket"};
     const control::ClientProgram& program = client.program;
-    to.name("Client", "One open stream, with all its subscriptions.");
+    to.name("Client", "One stream, with all its subscriptions.");
     to.add("kind", kKinds.at(static_cast<std::size_t>(client.kind)), {.one_of = kKinds});
     to.add_optional("pid", program.pid, {"The process that opened the Unix socket, if visible."});
     to.add_optional("user", program.user, {"The id of its user. Only on the Unix socket."});
@@ -45,10 +45,16 @@ void add_fields(AnswerFields& to, const control::ClientView& client) {
     to.add("topics", client.topics);
     to.add("prefixes", client.prefixes, {"Of the keys that it follows."});
     to.add("behind_items", client.behind_items,
-           {"The items of the log that were not sent to it yet, whatever their topics."});
+           {"The items of the log that were not sent to it yet, whatever their topics. With "
+            "reports_progress, also its events that were sent and are not read yet."});
+    to.add("reports_progress", client.reports_progress,
+           {"Otherwise it is unknown how many events wait in its socket and its library."});
     to.add("behind_ms", client.behind_ms, {"The age of the oldest such item."});
     to.add("missed_events", client.missed_events,
            {"The events of its topics that arrived after it subscribed, and left the log unread."});
+    to.add_optional("ended_ms", client.ended_ms, {"How long ago the daemon has disconnected it."});
+    to.add_if(client.ended_ms.has_value(), "reason", std::string_view("not_reading"),
+              {.one_of = {"not_reading"}});
 }
 
 void add_fields(AnswerFields& to, const std::vector<control::ClientView>& clients) {
@@ -59,10 +65,12 @@ void add_fields(AnswerFields& to, const std::vector<control::ClientView>& client
 namespace {
 
 void measure_backlog(control::ClientView& client, const control::Log& log, Instant now) {
-    const auto since = log.appended_at(client.offset);
-    if (!since) return;
-    client.behind_items = log.next() - std::max(client.offset, log.oldest());
-    client.behind_ms = std::max(now - *since, Duration::zero()) / std::chrono::milliseconds(1);
+    Instant since = log.appended_at(std::min(client.offset, client.waiting_from)).value_or(now);
+    // An event can still wait in a library when it has left the log.
+    if (client.waiting_from < log.oldest()) since = std::min(since, client.moved_at);
+    const std::uint64_t sent_to = std::clamp(client.offset, log.oldest(), log.next());
+    client.behind_items = client.waiting_events + (log.next() - sent_to);
+    client.behind_ms = std::max(now - since, Duration::zero()) / std::chrono::milliseconds(1);
 }
 
 void handle_list_clients(Service& service, const CallPointer& call) {
@@ -71,15 +79,21 @@ void handle_list_clients(Service& service, const CallPointer& call) {
     if (!log) return call->refuse(no_overlay(overlay));
     std::vector<control::ClientView> clients;
     for (const auto& stream : service.streams()) {
-        if (stream->is_closed() || stream->overlay() != overlay) continue;
-        auto client = stream->client();
-        if (!client) continue;
-        measure_backlog(*client, *log, call->now);
-        for (auto* const names : {&client->topics, &client->prefixes}) {
+        if (stream->is_closed() || stream->given_up_client() || stream->overlay() != overlay)
+            continue;
+        if (auto client = stream->client()) clients.push_back(*std::move(client));
+    }
+    for (const Service::GivenUp& each : service.given_up()) {
+        if (each.overlay != overlay) continue;
+        clients.emplace_back(each.client).ended_ms =
+            (call->now - each.at) / std::chrono::milliseconds(1);
+    }
+    for (control::ClientView& client : clients) {
+        measure_backlog(client, *log, call->now);
+        for (auto* const names : {&client.topics, &client.prefixes}) {
             std::ranges::sort(*names);
             names->erase(std::ranges::unique(*names).begin(), names->end());
         }
-        clients.push_back(*std::move(client));
     }
     std::ranges::stable_sort(clients, std::greater(), [](const control::ClientView& client) {
         return std::pair(client.missed_events, client.behind_items);

@@ -36,9 +36,20 @@ void Session::start() {
         const auto self = weak.lock();
         if (!self) return;
         is_closed_ = true;
+        if (sink().has_timed_out()) give_up_client();
         const auto ended = std::exchange(parts_, {});
         for (const auto& [name, part] : ended) part->on_disconnected();
     });
+}
+
+void Session::give_up_client() {
+    note_not_reading();
+    for (const auto& [name, part] : parts_) part->on_not_reading();
+}
+
+void Session::read_to(const std::string& name, const client::Cursor& position) {
+    if (const auto found = parts_.find(name); found != parts_.end())
+        found->second->read_to(position);
 }
 
 bool Session::holds(std::string_view instance) const {
@@ -79,8 +90,9 @@ std::shared_ptr<SessionPart> Session::take_out(const std::string& name) {
 
 void Session::send(std::string_view json) {
     if (!is_open()) return;
-    if (unsent_bytes() > kSocketUnsentBytesMax) return end("not_reading");
-    write(session_item(json));
+    if (unsent_bytes() <= kSocketUnsentBytesMax) return write(session_item(json));
+    give_up_client();
+    end("not_reading");
 }
 
 void Session::advance() {

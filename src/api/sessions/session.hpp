@@ -9,6 +9,7 @@
 
 #include "api/http.hpp"
 #include "api/streams/buffered_stream.hpp"
+#include "client/cursor.hpp"
 
 namespace grapevine::api {
 
@@ -31,6 +32,10 @@ public:
     [[nodiscard]] virtual std::string last_items() { return {}; }
     /// The connection has ended, and the daemon has not ended the session before.
     virtual void on_disconnected() {}
+    /// The session is about to end, because its client does not read.
+    virtual void on_not_reading() {}
+    /// Its application has taken the items before this position.
+    virtual void read_to(const client::Cursor& /*position*/) {}
     /// Null unless it is a subscription.
     [[nodiscard]] virtual const control::Backlog* backlog() const { return nullptr; }
     /// The prefix of the keys that it follows.
@@ -64,6 +69,8 @@ public:
     [[nodiscard]] bool has_part(const std::string& name) const { return parts_.contains(name); }
     /// Null unless a subscription has this name.
     [[nodiscard]] const control::Backlog* backlog_of(const std::string& name) const;
+    /// Does nothing without such a part, because a report can be overtaken by the part's end.
+    void read_to(const std::string& name, const client::Cursor& position);
     /// Refuses a new name at the limit.
     [[nodiscard]] Outcome<void> check_room(const std::string& name) const;
     /// A part with the same name ends after the new one has begun.
@@ -86,6 +93,7 @@ public:
 private:
     [[nodiscard]] std::size_t source_count() const override { return parts_.size(); }
     bool read_next_source(std::size_t room_bytes) override;
+    void give_up_client();
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;

@@ -34,6 +34,8 @@ public:
     void account(control::ClientProgram program, const control::Backlog* earlier) {
         reader_.account(std::move(program), earlier);
     }
+    void expect_progress(const control::Backlog* earlier) { reader_.expect_progress(earlier); }
+    void read_to(const client::Cursor& position) override { reader_.read_to(position); }
     [[nodiscard]] const control::Backlog* backlog() const override { return &reader_.backlog(); }
     [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;

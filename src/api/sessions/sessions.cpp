@@ -1,4 +1,5 @@
 #include <fmt/core.h>
+#include <tuple>
 
 #include "api/asking.hpp"
 #include "api/audit/audited_calls.hpp"
@@ -44,12 +45,26 @@ constexpr std::uint64_t kApplicationTtlMs = 3'600'000;
 struct SubscriptionBody {
     SubscribeMessage wanted;
     bool is_adapter = false;
+    bool reports_progress = false;
 };
 void add_fields(BodyFields& from, SubscriptionBody& body) {
     api::add_fields(from, body.wanted);
     from.add_optional("is_adapter", body.is_adapter,
                       {"The subscriber is the adapter of a web framework. If its daemon stops, the "
                        "host is expected to return."});
+    from.add_optional("reports_progress", body.reports_progress,
+                      {"Its events count as waiting until reportProgress passes them."});
+}
+
+struct ProgressBody {
+    control::Labels positions;
+};
+void add_fields(BodyFields& from, ProgressBody& body) {
+    from.name("ProgressBody");
+    from.add("positions", body.positions,
+             {.about = "By name of the subscription: the entry `at` of its application's cursor.",
+              .max = kSessionPartsMax,
+              .example = R"({"orders":"7059ffb2068026ce-12"})"});
 }
 
 struct RegistrationBody {
@@ -176,6 +191,12 @@ struct RegistrationPart final : SessionPart {
         // Refused: another registration has replaced the instance, and it is not ours any more.
         if (!is_removed && !report()) is_removed = true;
     }
+    void on_not_reading() override {
+        // Refused: another registration has replaced the instance.
+        std::ignore = services->explain_end(
+            body.spec.id, owner,
+            "its application does not read from the daemon, and may be frozen");
+    }
     std::string_view held_instance() const override {
         return is_removed ? std::string_view() : body.spec.id;
     }
@@ -207,7 +228,8 @@ Outcome<std::shared_ptr<Session>> session_with_room(const Service& service, cons
 }
 
 Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) {
-    auto [wanted, is_adapter] = GV_TRY(decode<SubscriptionBody>(call.request.body));
+    auto [wanted, is_adapter, reports_progress] =
+        GV_TRY(decode<SubscriptionBody>(call.request.body));
     const auto session = GV_TRY(session_with_room(service, call));
     wanted.id = call.path_value("part");
     const auto part = GV_TRY(SessionSubscription::open(session->log(), std::move(wanted)));
@@ -216,10 +238,20 @@ Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) 
         if (session->has_part(call.path_value("part"))) part->widen_window();
     }
     if (is_adapter) part->declare_adapter(*session->log());
-    part->account(session->program, session->backlog_of(call.path_value("part")));
+    const control::Backlog* const earlier = session->backlog_of(call.path_value("part"));
+    part->account(session->program, earlier);
+    if (reports_progress) part->expect_progress(earlier);
     SubscriptionStart start{part->cursor()};
     session->put(call.path_value("part"), part);
     return start;
+}
+
+Outcome<void> put_progress(Service& service, const Call& call) {
+    const auto body = GV_TRY(decode<ProgressBody>(call.request.body));
+    const auto session = GV_TRY(service.session_of(call));
+    for (const auto& [name, position] : body.positions)
+        session->read_to(name, GV_TRY(client::parse_cursor(position, "positions")));
+    return {};
 }
 
 Outcome<void> put_lookup(Service& service, const Call& call) {
@@ -389,6 +421,12 @@ Routes session_routes() {
             .flag("batches", "1: events may come as raw batches.")
             .takes<SubscriptionBody>()
             .answers<SubscriptionStart>(),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/progress", "reportProgress",
+              Access::read, handle_put_part<put_progress>)
+            .on_both_protocols()
+            .about("Report how far the application has read its subscriptions",
+                   "For listClients and the warning subscriber_stuck. Unknown parts are ignored.")
+            .takes<ProgressBody>(),
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/lookups/{part}", "putLookup",
               Access::read, handle_put_part<put_lookup>)
             .about("Follow the available instances of a service in a session",

@@ -90,6 +90,7 @@ protected:
 
 private:
     void set_closed() {
+        if (sink().has_timed_out()) note_not_reading();
         is_closed_ = true;
         on_closed();
     }

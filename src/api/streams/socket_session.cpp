@@ -166,6 +166,7 @@ void SocketSession::send(std::string message) {
     if (!is_open()) return;
     write(std::move(message));
     if (unsent_bytes() > kSocketUnsentBytesMax) {
+        note_not_reading();
         close(kPolicyViolation, "answers are not being read");
     }
 }

@@ -39,18 +39,27 @@ public:
     /// Nothing for a stream that only answers one request.
     [[nodiscard]] virtual std::optional<control::ClientView> client() const { return std::nullopt; }
 
+    /// What `client` said when the daemon disconnected the client, because it did not read.
+    [[nodiscard]] const std::optional<control::ClientView>& given_up_client() const {
+        return given_up_client_;
+    }
+
     control::ClientProgram program;  ///< Set by the handler, if `client` needs it.
     Instant heartbeat_at = kNever;   ///< Set by the service.
 
 protected:
     /// Writes new items while there is room.
     virtual void pump() = 0;
+    void note_not_reading() {
+        if (!given_up_client_) given_up_client_ = client();
+    }
 
     bool is_closed_ = false;  ///< Nothing can be sent any more.
 
 private:
     std::string overlay_;
     std::string token_id_;
+    std::optional<control::ClientView> given_up_client_;
 };
 
 }  // namespace grapevine::api

@@ -43,10 +43,16 @@ std::string show_who(const json::value& client, const Paint& /*paint*/) {
     return safe_text(token.empty() ? text_at(client, "user_name") : "token " + token);
 }
 
-std::string show_program(const json::value& client, const Paint& /*paint*/) {
-    if (truth_at(client, "is_dashboard")) return "the dashboard";
+std::string show_program(const json::value& client, const Paint& paint) {
     const std::string address = text_at(client, "address");
-    return safe_text(address.empty() ? text_at(client, "command") : address);
+    const std::string name =
+        truth_at(client, "is_dashboard")
+            ? "the dashboard"
+            : safe_text(address.empty() ? text_at(client, "command") : address);
+    if (value_at(client, "ended_ms").is_null()) return name;
+    return paint(Style::bad, fmt::format("(disconnected {} ago: it did not read) ",
+                                         format_age(number_at(client, "ended_ms")))) +
+           name;
 }
 
 std::string show_followed(const json::value& client, const Paint& /*paint*/) {
@@ -59,7 +65,9 @@ std::string show_followed(const json::value& client, const Paint& /*paint*/) {
 
 std::string show_behind(const json::value& client, const Paint& /*paint*/) {
     const std::int64_t items = number_at(client, "behind_items");
-    if (items == 0) return "0";
+    const bool is_known =
+        truth_at(client, "reports_progress") || items_at(client, "topics").empty();
+    if (items == 0) return is_known ? "0" : "unknown";
     return fmt::format("{} ({})", items, format_age(number_at(client, "behind_ms")));
 }
 
@@ -100,8 +108,11 @@ void add_clients(Commands& commands) {
   grapevine clients
   grapevine clients --json | jq '.clients[] | select(.missed_events > 0)'
 
-BEHIND counts the unread items of all topics, with the age of the oldest. MISSED counts the events
-of the program's own topics that were dropped before it read them. For a client over TCP,
+BEHIND counts the events that the program has not read, and the items of all topics that the daemon
+has not sent to it yet, with the age of the oldest. Only the libraries for Python, Node, Go and Java
+say what a program has read, every two seconds; for other clients BEHIND can be unknown. MISSED
+counts the events of the program's own topics that were dropped before it read them. A client that
+was disconnected because it did not read stays listed for ten minutes. For a client over TCP,
 `ss -tnp` finds the process by its address. It needs the rights of an administrator.)");
 }
 

@@ -306,6 +306,9 @@ std::vector<control::Condition> Host::find_conditions() const {
         if (auto loss =
                 entry.log ? entry.log->losses().condition(entry.log->now(), name) : std::nullopt)
             found.push_back(*std::move(loss));
+        if (auto stuck = entry.log ? entry.log->losses().stuck_condition(entry.log->now(), name)
+                                   : std::nullopt)
+            found.push_back(*std::move(stuck));
         if (entry.log && !entry.log->too_large_prefixes().empty()) {
             found.push_back({control::ConditionKind::prefix_too_large,
                              {name},
@@ -356,7 +359,9 @@ bool Host::has_company() const {
 
 void Host::complete_view(Outcome<control::OverlayView>& view, const std::string& name) {
     const HostedOverlay* const entry = overlays_.get(name);
-    if (view && entry != nullptr) daemon::complete_view(*view, *entry, sampler_);
+    if (!view || entry == nullptr) return;
+    daemon::complete_view(*view, *entry, sampler_);
+    if (!is_gossiperl(entry->spec)) view->history_prefixes = config_.history_prefixes;
 }
 
 void Host::list_overlays(control::Reply<std::vector<control::OverlayView>> reply) {

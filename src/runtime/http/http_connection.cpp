@@ -178,6 +178,7 @@ void HttpConnection::on_timer() {
         case Phase::replying:
         case Phase::streaming:
             ++server_->counters.timed_out_writing;
+            has_timed_out_ = true;
             transport_->abort();
             return close_now();
         case Phase::idle:

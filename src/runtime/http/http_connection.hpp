@@ -56,6 +56,7 @@ public:
     void on_closed(Loop::Task task) override;
     void close() override;
     [[nodiscard]] bool is_open() const override { return phase_ == Phase::streaming; }
+    [[nodiscard]] bool has_timed_out() const override { return has_timed_out_; }
 
 private:
     using Parser = boost::beast::http::request_parser<boost::beast::http::string_body>;
@@ -136,6 +137,7 @@ private:
     Loop::Task on_abandoned_;
     // The stream ended, or never began, and its writer did not close it.
     bool was_stream_cut_ = false;
+    bool has_timed_out_ = false;
 };
 
 }  // namespace grapevine::runtime

@@ -44,6 +44,8 @@ public:
     /// Ends the body after the waiting data.
     virtual void close() = 0;
     [[nodiscard]] virtual bool is_open() const = 0;
+    /// The reader was disconnected after `HttpServerOptions::write_timeout`.
+    [[nodiscard]] virtual bool has_timed_out() const = 0;
 };
 
 /// Text messages in both directions (RFC 6455). The server pings a silent client and closes the
@@ -65,6 +67,8 @@ public:
     /// reason (UTF-8, cut after 123 bytes).
     virtual void close(std::uint16_t status = 1000, std::string_view reason = {}) = 0;
     [[nodiscard]] virtual bool is_open() const = 0;
+    /// The reader was disconnected after `HttpServerOptions::write_timeout`.
+    [[nodiscard]] virtual bool has_timed_out() const = 0;
 };
 
 /// The answer to one request. Exactly one of the first three functions is called, now or later, on

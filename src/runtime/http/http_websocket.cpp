@@ -190,6 +190,7 @@ public:
 
     [[nodiscard]] std::size_t pending_bytes() const override { return pending_bytes_; }
     [[nodiscard]] bool is_open() const override { return is_open_ && !is_closing_; }
+    [[nodiscard]] bool has_timed_out() const override { return has_timed_out_; }
 
     void on_drained(Loop::Task task) override {
         if (is_open()) on_drained_ = share(std::move(task));
@@ -319,6 +320,7 @@ private:
     void on_write_timeout() {
         const auto self = shared_from_this();
         ++server_->counters.timed_out_writing;
+        has_timed_out_ = true;
         stream_.next_layer().transport().abort();
         close_now();
     }
@@ -347,6 +349,7 @@ private:
     bool is_writing_ = false;
     // The end did not come from `close`.
     bool was_cut_ = false;
+    bool has_timed_out_ = false;
     websocket::close_reason goodbye_ = websocket::close_code::normal;
 };
 

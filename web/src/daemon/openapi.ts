@@ -103,6 +103,7 @@ export interface components {
             detector: "rings" | "swim" | "heartbeat" | "phi" | "";
             dissemination: "tree" | "rumor" | "";
             zone_label?: string;
+            history_prefixes?: string[];
             service_policy?: string;
             subscriber_topics?: string[];
             cipher: string;
@@ -558,8 +559,11 @@ export interface components {
             topics: string[];
             prefixes: string[];
             behind_items: number;
+            reports_progress: boolean;
             behind_ms: number;
             missed_events: number;
+            ended_ms?: number;
+            reason?: "not_reading";
         };
         Clients: {
             clients: components["schemas"]["Client"][];
@@ -593,6 +597,7 @@ export interface components {
             value?: string;
             value_base64?: string;
             is_cut: boolean;
+            is_after_gap?: boolean;
             writer?: string;
             host?: string;
         };
@@ -996,6 +1001,11 @@ export interface components {
         SubscriptionStart: {
             cursor: string;
             names_all_streams?: boolean;
+        };
+        ProgressBody: {
+            positions: {
+                [key: string]: string;
+            };
         };
         LookupBody: {
             name: string;
@@ -1551,6 +1561,7 @@ export type KeysItem = components['schemas']['KeysItem'];
 export type StaleItem = components['schemas']['StaleItem'];
 export type SessionItem = components['schemas']['SessionItem'];
 export type SubscriptionStart = components['schemas']['SubscriptionStart'];
+export type ProgressBody = components['schemas']['ProgressBody'];
 export type LookupBody = components['schemas']['LookupBody'];
 export type FollowBody = components['schemas']['FollowBody'];
 export type RegistrationBody = components['schemas']['RegistrationBody'];
