@@ -62,7 +62,7 @@ export function FormDialog({ title, onClose, children, button, done, action, isD
   return (
     <Dialog title={title} onClose={onClose}>
       {/* A disabled button would lose the focus. */}
-      <Form onSubmit={() => isRunning || run(submit)}>
+      <Form onSubmit={() => run(submit)}>
         {children}
         <p class="problem" role="alert">{problem}</p>
         <div class="row end">

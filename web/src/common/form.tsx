@@ -1,13 +1,38 @@
 // Forms and their fields.
 import type { AllHTMLAttributes, ComponentChildren, ComponentProps } from "preact";
+import { useRef } from "preact/hooks";
+import { withEdit, withLineFeeds } from "./line_ends";
 
-/** Calls `onSubmit` instead of loading another page. */
+/** The daemon often answers between the two clicks of a double click. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  const isSubmit = event.target instanceof HTMLButtonElement && event.target.type === "submit";
+  if (isSubmit && event.detail > 1) event.preventDefault();
+}
+
+function ignoreHeldEnter(event: KeyboardEvent): void {
+  const isTyping = event.target instanceof HTMLTextAreaElement;
+  if (event.key === "Enter" && event.repeat && !isTyping) event.preventDefault();
+}
+
+/**
+ * Calls `onSubmit` instead of loading another page: once for a double click or a held key, and not
+ * while the promise of the last call is pending.
+ */
 export function Form({ onSubmit, ...form }: Omit<ComponentProps<"form">, "onSubmit"> & { onSubmit?: () => unknown }) {
+  const isPending = useRef(false);
+  const submit = async (event: Event) => {
+    event.preventDefault();
+    if (isPending.current) return;
+    isPending.current = true;
+    try {
+      await onSubmit?.();
+    } finally {
+      isPending.current = false;
+    }
+  };
   return (
-    <form class="stack" {...form} onSubmit={(event) => {
-      event.preventDefault();
-      void onSubmit?.();
-    }} />
+    <form class="stack" {...form} onClick={ignoreRepeatedClick} onKeyDown={ignoreHeldEnter}
+      onSubmit={(event) => void submit(event)} />
   );
 }
 
@@ -32,10 +57,13 @@ export function TextField({ label, onText, class: name = "field", ...input }:
   );
 }
 
-export function TextArea({ label, onText, class: name = "field", ...area }: FieldProperties & { rows: number }) {
+/** Keeps the CRs of `value`, which the browser's element would drop. */
+export function TextArea({ label, value, onText, class: name = "field", ...area }:
+  FieldProperties & { rows: number }) {
   return (
     <label class={name}>{label}
-      <textarea {...area} onInput={(event) => onText(event.currentTarget.value)} />
+      <textarea {...area} value={withLineFeeds(value)}
+        onInput={(event) => onText(withEdit(value, event.currentTarget.value))} />
     </label>
   );
 }

@@ -17,8 +17,12 @@ export function problemText({ title, detail, cure }: ProblemDocument): string {
 
 /** A refusal of the daemon. Status 0: the daemon did not answer. */
 export class Problem extends Error {
+  /** The part of the request that was refused; empty if the daemon names none. */
+  readonly field: string;
+
   constructor(readonly status: number, document: ProblemDocument) {
     super(problemText(document));
+    this.field = document.field ?? "";
   }
 }
 
@@ -27,7 +31,8 @@ export function asMessage(error: unknown): string {
 }
 
 export interface RequestOptions {
-  query?: Record<string, string | number | readonly string[] | undefined>;
+  /** An empty text is left out. Null sends the parameter without a value: `?version=`. */
+  query?: Record<string, string | number | readonly string[] | null | undefined>;
   body?: unknown;
   signal?: AbortSignal;
   /** Sent in place of the token of the login; empty: none. */
@@ -50,6 +55,7 @@ export function overlayPath(...parts: string[]): string {
 function targetOf(path: string, query: RequestOptions["query"]): string {
   const search = new URLSearchParams();
   for (const [key, value] of Object.entries(query ?? {})) {
+    if (value === null) search.append(key, "");
     for (const each of [value ?? ""].flat()) if (each !== "") search.append(key, String(each));
   }
   const text = search.toString();

@@ -4,13 +4,13 @@ import { positionOf } from "../daemon/overlay_store";
 import type { RecordItem } from "../daemon/openapi";
 import { ageText, bytesText, microsText } from "../common/words";
 import { qrPath } from "../parts/invitation";
+import { entryText } from "../parts/key_entry";
 import { kPatternsMax, patternsOf } from "./events";
 import { contentOf, labelKeys } from "../parts/graph_card";
 import { agreementOf, agreementText, kDisagreementSamples } from "../parts/health_card";
 import { observersOf, roundTripText } from "./member";
 import { memberRows } from "../parts/member_rows";
 import { withChange, withHeld } from "../parts/record_card";
-import { entryText } from "./state";
 import { eventAddress, parseEventAddress } from "../parts/trace_card";
 import { kVersionMembersMax, versionsOf, whyNoVersions } from "../parts/versions";
 

@@ -12,7 +12,7 @@ export function SetRecord({ store, onClose, first = { key: "", value: "" } }: {
   return (
     <FormDialog title="Set a key of this member's record" button="Set" onClose={onClose} done={`${key} is set.`}
       action={() => store.request("PUT", ["record", key], { body: { value } })}>
-      <p>All members can read it.</p>
+      <p>All members can read it. If the record has this key, its value is replaced.</p>
       <TextField label="Key" required value={key} onText={setKey} />
       <TextArea label="Value" rows={3} value={value} onText={setValue} />
     </FormDialog>
