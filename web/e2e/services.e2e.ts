@@ -1,7 +1,7 @@
 // Services of real daemons: the page shows each change without a reload.
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { Bed } from "./support/bed.ts";
 import { closeClean, openPage, picture, type Seen } from "./support/browser.ts";
 import type { Daemon } from "./support/daemons.ts";
@@ -97,6 +97,26 @@ test("an operator drains an instance and restores it", async () => {
   await page.getByText("All services of this host are taken out.").waitFor();
   await alpha.ask("DELETE", "/v1/overlays/demo/maintenance");
   await page.getByText("1 of 1").waitFor();
+  await closeClean(seen);
+});
+
+test("a restored instance that fails is not called listed, and its output follows", async () => {
+  const path = "/v1/overlays/demo/services/ill";
+  const fail = (output: string) =>
+    alpha.ask("POST", `${path}/report`, { status: "critical", output });
+  await alpha.ask("PUT", path, { checks: [{ type: "ttl", ttl_ms: 3_600_000 }] });
+  onTestFinished(async () => void await alpha.ask("DELETE", path));
+  await fail("first fault");
+  await alpha.ask("PUT", `${path}/maintenance`, {});
+  const seen = await open("#/o/demo/services/ill");
+  const output = seen.page.getByLabel("Last output of");
+  await output.getByText("first fault").waitFor();
+  await seen.page.getByRole("button", { name: "Restore ill" }).click();
+  expect(await seen.page.locator(".notice").textContent()).toContain("stays out of the lists");
+  await seen.page.getByRole("button", { name: "Drain ill" }).waitFor();
+  await output.getByText("first fault").waitFor();
+  await fail("second fault");
+  await output.getByText("second fault").waitFor();
   await closeClean(seen);
 });
 

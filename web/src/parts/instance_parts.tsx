@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { FormDialog } from "../common/dialog";
 import { TextField } from "../common/form";
-import { attempt } from "../common/notices";
+import { attempt, notify } from "../common/notices";
 import { useLoaded } from "../common/requests";
 import { counted, momentText } from "../common/words";
 import type { CheckState, LocalService, ServiceInstance } from "../daemon/openapi";
@@ -14,6 +14,10 @@ import { StatusBadge } from "./status";
 const kDrainSeconds = "10";
 /** The checks of more instances are loaded when the reader opens them: each needs a request. */
 export const kOpenChecksMax = 5;
+/** The output of a check changes without any item of the stream, so open checks are polled. */
+const kOwnRefreshMs = 2_000;
+/** Slower, because the daemon must ask the other host. */
+const kOtherRefreshMs = 10_000;
 
 /** "10.0.0.7:80", "[::1]:80"; without a port only the address. */
 export function addressText({ address, port }: Pick<ServiceInstance, "address" | "port">): string {
@@ -39,14 +43,25 @@ function Drain({ store, id, onClose }: { store: OverlayStore; id: string; onClos
   );
 }
 
+/** What a restored instance does, by its status. */
+const kRestored: Record<Exclude<LocalService["status"], "maintenance">, string> = {
+  passing: "is in the lists again.",
+  warning: "is in the lists again, but a check warns.",
+  critical: "is no longer drained, but stays out of the lists, because a check fails.",
+  starting: "is no longer drained, but stays out of the lists until its checks pass.",
+  flapping: "is no longer drained, but stays out of the lists, because it is flapping.",
+};
+
 /** An operator can also have taken out the whole host; then the instance stays out. */
 async function restore(store: OverlayStore, id: string): Promise<void> {
   await store.request("DELETE", ["services", id, "maintenance"]);
   const { status } = await store.request<LocalService>("GET", ["local-services", id]);
   if (status === "maintenance") throw new Error("All services of this host are taken out. To end this, run: grapevine service restore");
+  const isListed = status === "passing" || status === "warning";
+  notify(isListed ? "done" : "problem", `${id} ${kRestored[status]}`);
 }
 
-/** Results do not arrive by themselves, so each has its time and not its age. */
+/** Results are seconds old when they arrive, so each has its time and not its age. */
 function Check({ state, loaded_ms }: { state: CheckState; loaded_ms: number }) {
   const { check, status, output, age_ms, history } = state;
   return (
@@ -86,7 +101,7 @@ function OpenChecks({ store, instance: { id, host, is_own, status } }: ChecksPro
   const { value, problem, again } = useLoaded(async (signal) => ({
     local: await store.request<LocalService>("GET", ["local-services", id], { query: { host: is_own ? "" : host }, signal }),
     loaded_ms: store.now(),
-  }), [store, id, host, status]);
+  }), [store, id, host, status], is_own ? kOwnRefreshMs : kOtherRefreshMs);
   useEffect(() => {
     const load = () => document.hidden || again();
     document.addEventListener("visibilitychange", load);
@@ -110,7 +125,7 @@ function OpenChecks({ store, instance: { id, host, is_own, status } }: ChecksPro
         <div class="row">
           {status === "maintenance"
             ? <button type="button" aria-label={`Restore ${id}`}
-              onClick={() => void attempt(`${id} is in the lists again.`, () => restore(store, id))}>Restore</button>
+              onClick={() => void attempt("", () => restore(store, id))}>Restore</button>
             : <button type="button" aria-label={`Drain ${id} …`} onClick={() => setDraining(true)}>Drain …</button>}
           {checks !== undefined && checks.length > 0 && (
             <button type="button" aria-label={`Run the checks now: ${id}`} disabled={isChecking}
