@@ -308,7 +308,12 @@ test("a killed member is soon shown as dead, and can be forgotten", async () => 
   await page.getByRole("link", { name: "Overview" }).click();
   await page.getByRole("region", { name: "History" }).getByRole("link", { name: "gamma died" }).click();
   await page.getByRole("button", { name: "Forget …" }).click();
+  expect(await page.getByRole("dialog").textContent()).toMatch(/All hosts forget gamma .* warning/);
   await page.getByRole("button", { name: "Forget", exact: true }).click();
   await page.getByText("gamma is forgotten.").waitFor();
+  for (const part of ["members", "status"]) {
+    const load = async () => JSON.stringify(await beta.ask("GET", `/v1/overlays/demo/${part}`));
+    await expect.poll(load).not.toContain("gamma");
+  }
   await closeClean(seen);
 });

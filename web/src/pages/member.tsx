@@ -102,7 +102,8 @@ function Facts({ store, member }: { store: OverlayStore; member: KnownMember }) 
 function forget(store: OverlayStore, { id, name }: KnownMember): void {
   const question = {
     title: `Forget ${name}?`,
-    text: `${name} (${id}) is removed from this daemon's list. If the member still runs, it appears again.`,
+    text: `All hosts forget ${name} (${id}) and retire it: its instances leave all lists, and its ` +
+      "warning and alerts end. If the member still runs, it appears again.",
     button: "Forget",
   };
   confirmAndDo(question, `${name} is forgotten.`, async () => {
@@ -133,7 +134,8 @@ export default function MemberPage({ store, route }: PageProperties) {
       </div>
     );
   }
-  const canForget = may("admin") && (member.status === "dead" || member.status === "left");
+  const canForget = may("admin") && !store.isGossiperl &&
+    (member.status === "dead" || member.status === "left");
   return (
     <div class="sections">
       <div class="row title">
