@@ -1,4 +1,5 @@
 // Requests to the daemon. Bodies are JSON; every failure is a Problem.
+import { parseExact } from "./json";
 import type { Problem as Refusal } from "./openapi";
 import { daemonUrl } from "./root";
 import { forgetSession, session } from "./session";
@@ -37,6 +38,8 @@ export interface RequestOptions {
   signal?: AbortSignal;
   /** Sent in place of the token of the login; empty: none. */
   token?: string;
+  /** For numbers that are only shown: an integer of 2^53 or more arrives as a string. */
+  isExact?: boolean;
 }
 
 /**
@@ -111,7 +114,8 @@ export async function request<T = unknown>(
   }
   if (response.status === 204) return undefined as T;
   const text = await response.text();
-  return (text === "" ? undefined : JSON.parse(text)) as T;
+  if (text === "") return undefined as T;
+  return (options.isExact === true ? parseExact(text) : JSON.parse(text)) as T;
 }
 
 /** AbortSignal.any is missing in browsers of 2023. */

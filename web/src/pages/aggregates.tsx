@@ -20,7 +20,9 @@ function definitionText({ definition }: Aggregate): string {
   return `${definition.function ?? ""} of ${definition.key ?? "members"}${by}`;
 }
 
-function DefineForm({ store, onDone }: { store: OverlayStore; onDone: () => void }) {
+function DefineForm({ store, defined, onDone }: {
+  store: OverlayStore; defined: readonly Aggregate[]; onDone: () => void;
+}) {
   const [name, setName] = useState("");
   const [kind, setKind] = useState("count");
   const [key, setKey] = useState("");
@@ -29,8 +31,12 @@ function DefineForm({ store, onDone }: { store: OverlayStore; onDone: () => void
   const define = async () => {
     const body = kind === "sql" ? { sql }
       : { function: kind, ...(key === "" ? {} : { key }), ...(groupBy === "" ? {} : { group_by: groupBy }) };
-    if (await attempt(`${name} is defined on all members.`, () =>
-      store.request("PUT", ["aggregates", name], { body }))) onDone();
+    const done = `${name} is defined on all members.`;
+    const write = () => store.request("PUT", ["aggregates", name], { body }).then(onDone);
+    const present = defined.find((each) => each.name === name);
+    if (present === undefined) return await attempt(done, write);
+    const text = `All members stop computing its present definition: ${definitionText(present)}`;
+    return confirmAndDo({ title: `Replace ${name}?`, text, button: "Replace" }, done, write);
   };
   return (
     <Form class="card stack" aria-label="Define an aggregate" onSubmit={define}>
@@ -61,11 +67,12 @@ function remove(store: OverlayStore, name: string, onDone: () => void): void {
 
 export default function Aggregates({ store }: PageProperties) {
   const { value, problem, again } = useLoaded(() =>
-    store.request<{ aggregates: Aggregate[] }>("GET", ["aggregates"]), [store], kPollMs);
+    store.request<{ aggregates: Aggregate[] }>("GET", ["aggregates"], { isExact: true }),
+  [store], kPollMs);
   return (
     <>
       <h1>Aggregates</h1>
-      {may("admin") && <DefineForm store={store} onDone={again} />}
+      {may("admin") && <DefineForm store={store} defined={value?.aggregates ?? []} onDone={again} />}
       <p class="problem" role="alert">{problem}</p>
       {value?.aggregates.length === 0 && <p>There are no aggregates yet.</p>}
       <div class="two-columns">

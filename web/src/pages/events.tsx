@@ -100,10 +100,12 @@ function PublishForm({ store }: { store: OverlayStore }) {
   const [topic, setTopic] = useState("hello");
   const [payload, setPayload] = useState("");
   const [trace, setTrace] = useState(true);
-  const [last, setLast] = useState<PublishReceipt | null>(null);
+  const [last, setLast] = useState<(PublishReceipt & { isTraced: boolean }) | null>(null);
   const publish = () => attempt("", async () => {
     const body = { topic, payload, ...(trace ? { trace } : {}) };
-    setLast(await store.request<PublishReceipt>("POST", ["events"], { body }));
+    setLast(null);
+    const receipt = await store.request<PublishReceipt>("POST", ["events"], { body });
+    setLast({ ...receipt, isTraced: trace });
   });
   return (
     <Form class="card stack publish" aria-label="Publish an event" onSubmit={publish}>
@@ -114,7 +116,7 @@ function PublishForm({ store }: { store: OverlayStore }) {
       <button type="submit" class="primary">Publish</button>
       <p role="status" class="quiet">
         {last !== null && <>Published as <code>{last.id}</code>. </>}
-        {last !== null && trace && <a href={followAddress(store.name, last)}>Follow it</a>}
+        {last?.isTraced === true && <a href={followAddress(store.name, last)}>Follow it</a>}
       </p>
     </Form>
   );

@@ -22,7 +22,10 @@ export default function Sql({ store }: PageProperties) {
   const { isRunning, problem, run } = useAction();
   const select = (text: string) => {
     setSql(text);
-    return run(async () => setTable(await store.request<Table>("POST", ["sql"], { body: { sql: text } })));
+    setTable(null);
+    return run(async () => {
+      setTable(await store.request<Table>("POST", ["sql"], { body: { sql: text }, isExact: true }));
+    });
   };
   return (
     <>
@@ -33,7 +36,8 @@ export default function Sql({ store }: PageProperties) {
         <div class="row">
           <button type="submit" class="primary" disabled={isRunning}>Run</button>
           {Object.entries(kExamples).map(([title, text]) => (
-            <button key={title} type="button" onClick={() => void select(text)}>{title}</button>
+            <button key={title} type="button" disabled={isRunning}
+              onClick={() => void select(text)}>{title}</button>
           ))}
         </div>
         <p class="problem" role="alert">{problem}</p>

@@ -28,7 +28,8 @@ const kAfterReserved = `${kReservedPrefix}\u{10ffff}`;
 async function loadPage(store: OverlayStore, prefix: string,
                         after: string | null): Promise<StatePage> {
   const query = { prefix, limit: kPageEntries, after: after ?? undefined };
-  const { entries, next } = await store.request<StatePage>("GET", ["state"], { query });
+  const { entries, next } =
+    await store.request<StatePage>("GET", ["state"], { query, isExact: true });
   const isHidden = (key: string) =>
     key.startsWith(kReservedPrefix) && !prefix.startsWith(kReservedPrefix);
   return {

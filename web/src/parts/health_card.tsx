@@ -4,6 +4,7 @@ import { useAction } from "../common/requests";
 import { ageText, bytesText, counted, valueText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import type { Overlay, QueryResult } from "../daemon/openapi";
+import { may } from "../daemon/session";
 import { Mark } from "./status";
 
 /** The views agree if this many of the newest samples, one per second, have no difference. */
@@ -60,9 +61,11 @@ function Agreement({ store, overlay }: { store: OverlayStore; overlay: Overlay }
           View fingerprint <code>{overlay.view_fingerprint}</code>
           {view !== null && `; ${counted(view.size, "member")}, unchanged for ${ageText(Date.now() - view.seen_at_ms)}`}
         </div>
-        <button type="button" disabled={isRunning} onClick={() => void run(ask)}>
-          {isRunning ? "Asking …" : "Ask all members"}
-        </button>
+        {may("publish") && (
+          <button type="button" disabled={isRunning} onClick={() => void run(ask)}>
+            {isRunning ? "Asking …" : "Ask all members"}
+          </button>
+        )}
         <div role="status">{problem === "" ? answer : problem}</div>
       </dd>
     </>

@@ -16,7 +16,7 @@ interface Conflict {
 /** Null if the key does not exist. */
 export async function readKey(store: OverlayStore, key: string): Promise<StateEntry | null> {
   try {
-    return await store.request<StateEntry>("GET", ["state", key]);
+    return await store.request<StateEntry>("GET", ["state", key], { isExact: true });
   } catch (error) {
     if (error instanceof Problem && error.status === 404) return null;
     throw error;
