@@ -72,7 +72,9 @@ export default function Aggregates({ store }: PageProperties) {
   return (
     <>
       <h1>Aggregates</h1>
-      {may("admin") && <DefineForm store={store} defined={value?.aggregates ?? []} onDone={again} />}
+      {may("admin") && (
+        <DefineForm store={store} defined={value?.aggregates ?? []} onDone={again} />
+      )}
       <p class="problem" role="alert">{problem}</p>
       {value?.aggregates.length === 0 && <p>There are no aggregates yet.</p>}
       <div class="two-columns">

@@ -102,8 +102,8 @@ function Facts({ store, member }: { store: OverlayStore; member: KnownMember }) 
 function forget(store: OverlayStore, { id, name }: KnownMember): void {
   const question = {
     title: `Forget ${name}?`,
-    text: `All hosts forget ${name} (${id}) and retire it: its instances leave all lists, and its ` +
-      "warning and alerts end. If the member still runs, it appears again.",
+    text: `All hosts forget ${name} (${id}) and retire it: its instances leave all lists, ` +
+      "and its warning and alerts end. If the member still runs, it appears again.",
     button: "Forget",
   };
   confirmAndDo(question, `${name} is forgotten.`, async () => {

@@ -80,7 +80,9 @@ export default function Queries({ store }: PageProperties) {
           <datalist id="known-queries">{kKnownQueries.map((each) => <option key={each} value={each} />)}</datalist>
           <TextField label="Payload" value={payload} onText={setPayload} />
           <TextField label="Only members with these labels" placeholder="rack=r1 dc!=ams" value={filter} onText={setFilter} />
-          <button type="submit" class="primary" disabled={isRunning}>{isRunning ? "Asking …" : "Ask"}</button>
+          <button type="submit" class="primary" disabled={isRunning}>
+            {isRunning ? "Asking …" : "Ask"}
+          </button>
         </div>
         <p class="problem" role="alert">{problem}</p>
       </Form>
