@@ -2,6 +2,7 @@
 // keep up.
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Browser, Page } from "playwright-core";
+import type { Client } from "../src/daemon/openapi.ts";
 import { closeClean, isTimed, openPage, picture, startBrowser } from "./support/browser.ts";
 import { FakeDaemon, madeUpId } from "./support/fake_daemon.ts";
 import { pause } from "./support/daemons.ts";
@@ -264,10 +265,39 @@ test("while the daemon is stopped, pages open that were not open before", async 
 test("of 101 programs, the page Events shows the worst 100", async () => {
   const fake = await fakeOf(3);
   fake.clients = Array.from({ length: 101 }, (_, index) => ({ kind: "session", pid: index + 1, user: 0, is_dashboard: false,
-    topics: ["orders.*"], prefixes: [], behind_items: 0, behind_ms: 0, missed_events: 0 }));
+    topics: ["orders.*"], prefixes: [], behind_items: 0, behind_ms: 0, missed_events: 0,
+    reports_progress: true }));
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/events");
   await seen.page.getByText("These are the worst 100 of 101 programs.").waitFor();
   expect(await seen.page.locator(".clients tbody tr").count()).toBe(100);
+  await closeClean(seen);
+});
+
+test("a silent subscriber has an unknown backlog, and a disconnected one its reason", async () => {
+  const fake = await fakeOf(3);
+  const client: Client = { kind: "session", is_dashboard: false, topics: ["orders.*"], prefixes: [],
+    behind_items: 0, behind_ms: 0, missed_events: 0, reports_progress: false };
+  fake.clients = [
+    { ...client, pid: 1, behind_items: 9, ended_ms: 120_000, reason: "not_reading" },
+    { ...client, pid: 2 },
+  ];
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/events");
+  const textOf = (name: string) => seen.page.getByRole("row", { name }).textContent();
+  expect(await textOf("process 1")).toContain("disconnected 2 min ago, because it did not read");
+  expect(await textOf("process 2")).toBe("process 2 (session)noneunknownorders.*");
+  await picture(seen.page, "clients-disconnected", 0, { fullPage: true });
+  await closeClean(seen);
+});
+
+test("a gossiperl overlay offers no Forget, which its daemon would refuse", async () => {
+  const fake = await fakeOf(20);
+  fake.overlay.protocol = "gossiperl";
+  const dead = fake.members.find(({ status }) => status === "dead")!;
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
+  await seen.page.getByText("Nothing is recorded for this time.").waitFor();
+  await seen.page.goto(`${fake.server.url}/ui/#/o/big/members/${dead.id}`);
+  await seen.page.getByRole("heading", { name: "Facts" }).waitFor();
+  expect(await seen.page.getByRole("button", { name: "Forget" }).count()).toBe(0);
   await closeClean(seen);
 });
 

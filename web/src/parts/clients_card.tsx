@@ -30,14 +30,34 @@ export function followedText({ topics, prefixes }: Client): string {
   return names.slice(0, kNamesMax).join(", ") + (names.length > kNamesMax ? `, and ${names.length - kNamesMax} more` : "");
 }
 
+/** Events can wait inside a program, where the daemon sees them only if the program reports. */
+export function behindText({ behind_items, behind_ms, reports_progress, topics }: Client): string {
+  if (behind_items > 0) return `${counted(behind_items, "item")}, ${ageText(behind_ms)}`;
+  return reports_progress || topics.length === 0 ? "no" : "unknown";
+}
+
+function Disconnection({ client: { ended_ms, reason } }: { client: Client }) {
+  if (ended_ms === undefined) return null;
+  return (
+    <div class="status tone-warning">
+      <Mark tone="warning" /> disconnected {ageText(ended_ms)} ago
+      {reason === "not_reading" && ", because it did not read"}
+    </div>
+  );
+}
+
 function cellsOf(client: Client) {
-  const { behind_items, behind_ms, missed_events } = client;
+  const { missed_events } = client;
   const missed = counted(missed_events, "event");
   return [
-    <>{programText(client)} <span class="quiet">({client.is_dashboard ? "dashboard" : kConnections[client.kind]})</span></>,
+    <>
+      {programText(client)}{" "}
+      <span class="quiet">({client.is_dashboard ? "dashboard" : kConnections[client.kind]})</span>
+      <Disconnection client={client} />
+    </>,
     missed_events === 0 ? "none" : client.is_dashboard ? missed
       : <span class="status tone-warning"><Mark tone="warning" /> {missed}</span>,
-    behind_items === 0 ? "no" : `${counted(behind_items, "item")}, ${ageText(behind_ms)}`,
+    behindText(client),
     followedText(client),
   ];
 }
