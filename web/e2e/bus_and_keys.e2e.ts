@@ -1,11 +1,12 @@
 // What an operator sees of events and keys: the attached programs, earlier values, and the overview.
 import { get } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import type { Clients, NewToken, StateEntry } from "../src/daemon/openapi.ts";
+import type { Clients, KeyVersion, NewToken, StateEntry } from "../src/daemon/openapi.ts";
 import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
 import { closeClean, openPage, picture, sticksOut } from "./support/browser.ts";
 import { kPatienceMs, until, type Daemon } from "./support/daemons.ts";
+import { pageOf } from "./support/page_server.ts";
 
 const kDemo = "/v1/overlays/demo";
 const kPhone = { width: 360, height: 740 };
@@ -66,12 +67,47 @@ test("the page of a service shows no keys, even one of its name", async () => {
   await closeClean(seen);
 });
 
-test("a key without a history says which setting records it", async () => {
-  await write("app/size", { value: "3" });
-  const seen = await open("/state?prefix=app", ["/topology", "/history"]);
-  await seen.page.getByRole("link", { name: "app/size" }).click();
+test("only a key with a history is a link", async () => {
+  await write("flag-size", { value: "3" });
+  await write("flags/size", { value: "3" });
+  const seen = await open("/state?prefix=flag");
+  const { page } = seen;
+  await page.getByRole("link", { name: "flags/size" }).click();
+  await page.getByRole("region", { name: "History of flags/size" }).waitFor();
+  await page.getByRole("gridcell", { name: "flag-size", exact: true }).waitFor();
+  expect(await page.getByRole("link", { name: "flag-size" }).count()).toBe(0);
+  expect(await page.getByLabel("Keys that start with").inputValue()).toBe("flag");
+  await closeClean(seen);
+});
+
+test("the address of a key without a history says which setting records it", async () => {
+  const seen = await open("/state?key=app/size", ["/topology", "/history"]);
   await seen.page.getByRole("alert").getByText("history_prefixes").waitFor();
-  expect(await seen.page.getByLabel("Keys that start with").inputValue()).toBe("app");
+  await closeClean(seen);
+});
+
+test("a history marks its gaps, and Put back warns of a gap after its value", async () => {
+  await write("flags/gaps", { value: "d" });
+  const versions = ["d", "c", "b", "a"].map((value, index): KeyVersion => ({
+    at_ms: 9_000 - index * 1_000, type: "value", value, is_deleted: false, is_cut: false,
+    is_after_gap: value === "c" || value === "a",
+  }));
+  const seen = await open("/state");
+  const { page } = seen;
+  await page.route("**/state/*/history", (route) =>
+    route.fulfill({ json: { key: "flags/gaps", versions } }));
+  await page.goto(`${bed.server.url}/ui/#/o/demo/state?key=flags/gaps`);
+  const buttons = page.getByLabel("The last values").getByRole("button");
+  await buttons.first().waitFor();
+  expect(await page.locator(".key-history td:nth-child(3)").allTextContents())
+    .toEqual(["d", "c", " values may be missing here", "b", "a", " older values are missing"]);
+  expect(await violations(page)).toEqual([]);
+  for (const [index, isBehindGap] of [false, true, true].entries()) {
+    await buttons.nth(index).click();
+    expect((await page.getByRole("dialog").textContent())?.includes("has a gap")).toBe(isBehindGap);
+    await picture(page, "key-history-gap");
+    await page.getByRole("button", { name: "Cancel" }).click();
+  }
   await closeClean(seen);
 });
 
@@ -102,5 +138,21 @@ test("a reader is told who sees the programs", async () => {
   const { token } = await alpha.ask<NewToken>("POST", "/v1/tokens", { name: "reader", scopes: ["read"] });
   const seen = await open("/events?topic=other", ["/topology", "/clients"], token);
   await seen.page.getByText("An administrator sees here").waitFor();
+  await closeClean(seen);
+});
+
+test("the history of a daemon that was down has a gap", async () => {
+  await write("flags/missed", { value: "seen" });
+  await beta.restart(async () => {
+    await expect.poll(() => alpha.ask("GET", kDemo)).toMatchObject({ members_alive: 1 });
+    await alpha.ask("PUT", pathOf("flags/missed"), { value: "unseen" });
+    await alpha.ask("PUT", pathOf("flags/missed"), { value: "last" });
+  });
+  const server = await pageOf(beta.url);
+  onTestFinished(() => server.stop());
+  const hash = "#/o/demo/state?key=flags/missed";
+  const seen = await openPage(bed.browser, server.url, beta.token, hash);
+  await expect.poll(() => seen.page.locator(".key-history td:nth-child(3)").allTextContents())
+    .toEqual(["last", " values may be missing here", "seen"]);
   await closeClean(seen);
 });

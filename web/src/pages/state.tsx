@@ -106,9 +106,15 @@ function KeyDialog({ open, ...common }: {
 
 function columnsOf(store: OverlayStore, prefix: string,
                    onOpen: (open: OpenDialog) => void): Column<StateEntry>[] {
+  const recorded = store.overlay.value?.history_prefixes ?? [];
+  const hasHistory = (key: string) =>
+    !key.startsWith(kReservedPrefix) && recorded.some((each) => key.startsWith(each));
   return [
     { key: "key", title: "Key", width: "2fr",
-      cell: ({ key }) => <a class="mono" href={keyAddress(store.name, key, prefix)} title="Show the earlier values">{key}</a> },
+      cell: ({ key }) => (hasHistory(key)
+        ? <a class="mono" href={keyAddress(store.name, key, prefix)}
+          title="Show the earlier values">{key}</a>
+        : <span class="mono">{key}</span>) },
     { key: "type", title: "Type", width: "5.5rem", isExtra: true, cell: (entry) => entry.type },
     { key: "value", title: "Value", width: "3fr", cell: (entry) => entryText(entry) },
     { key: "writer", title: "Written by", width: "1.2fr", isExtra: true,

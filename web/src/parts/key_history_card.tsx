@@ -1,4 +1,5 @@
 // The last values of one key, and a way to write one of them again.
+import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { FormDialog } from "../common/dialog";
 import { attempt } from "../common/notices";
@@ -9,6 +10,7 @@ import { useFollowed } from "./follow";
 import { readKey, useSeenKey } from "./key_conflict";
 import { mayChange, PresentValue } from "./key_entry";
 import { DataTable } from "./result_table";
+import { Mark } from "./status";
 
 /** A longer value opens on a click, so that it does not hide the other rows. */
 const kPreviewLength = 40;
@@ -32,13 +34,23 @@ function Value({ version }: { version: KeyVersion }) {
   return text.length > kPreviewLength ? <details><summary>{line}</summary><pre>{text}</pre></details> : line;
 }
 
+function Gap({ isOldest }: { isOldest: boolean }) {
+  return (
+    <span class="status tone-warning">
+      <Mark tone="warning" /> {isOldest ? "older values are missing" : "values may be missing here"}
+    </span>
+  );
+}
+
 interface Undo {
   version: KeyVersion;
   /** The entry that the version would replace. */
   present: StateEntry | null;
+  /** Values between this version and the present one may be missing. */
+  isBehindGap: boolean;
 }
 
-function PutBack({ store, name, undo: { version, present }, onClose }: {
+function PutBack({ store, name, undo: { version, present, isBehindGap }, onClose }: {
   store: OverlayStore; name: string; undo: Undo; onClose: () => void;
 }) {
   const { notice, hasConflict, write } = useSeenKey(store, name, present);
@@ -51,6 +63,11 @@ function PutBack({ store, name, undo: { version, present }, onClose }: {
         <p>All members get the value of {momentText(at_ms)} again. It does not expire.</p>
         <Value version={version} />
       </div>
+      {isBehindGap && (
+        <p class="banner">
+          The history has a gap after this value, so it may not be the previous one.
+        </p>
+      )}
       {hasConflict ? notice : <PresentValue store={store} entry={present} />}
     </FormDialog>
   );
@@ -60,16 +77,23 @@ function Versions({ store, history: { key, versions } }: { store: OverlayStore; 
   const [undo, setUndo] = useState<Undo | null>(null);
   const mayWrite = mayChange(key);
   const ask = (version: KeyVersion) => attempt("", async () => {
-    setUndo({ version, present: await readKey(store, key) });
+    const isBehindGap = versions.slice(0, versions.indexOf(version))
+      .some(({ is_after_gap }) => is_after_gap === true);
+    setUndo({ version, isBehindGap, present: await readKey(store, key) });
   });
   const actionOf = (version: KeyVersion) => canPutBack(version) && (
     <button type="button" aria-label={`Put back the value of ${momentText(version.at_ms)}`}
       onClick={() => void ask(version)}>Put back …</button>
   );
-  const rows = versions.map((version, index) => [
-    momentText(version.at_ms), version.host ?? version.writer ?? "", <Value key="value" version={version} />,
-    ...(mayWrite ? [index === 0 ? <span key="now" class="quiet">current</span> : actionOf(version)] : []),
-  ]);
+  const rowOf = (cells: ComponentChildren[], action: ComponentChildren) =>
+    (mayWrite ? [...cells, action] : cells);
+  const rows = versions.flatMap((version, index) => {
+    const { at_ms, host, writer = "", is_after_gap } = version;
+    const row = rowOf([momentText(at_ms), host ?? writer, <Value key="value" version={version} />],
+      index === 0 ? <span class="quiet">current</span> : actionOf(version));
+    if (is_after_gap !== true) return [row];
+    return [row, rowOf(["…", "", <Gap key="gap" isOldest={index === versions.length - 1} />], "")];
+  });
   return (
     <>
       <DataTable label="The last values" rows={rows}
