@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -24,9 +25,14 @@ struct LabPlay {
 struct LabPause {};
 /// One interval of simulated time, then pause.
 struct LabStep {};
-/// What is done to the members now: an action without its moment, "kill:3".
+/// What is done to the members.
 struct LabAct {
-    std::string action;
+    std::string action;  ///< Without its moment: "kill:3".
+    /// A moment that has not passed. The run goes there at once, and pauses. Without it, the action
+    /// happens in the next millisecond.
+    std::optional<std::int64_t> at_ms{};
+    /// The action is accepted or refused as usual, but the run does not change.
+    bool is_dry_run = false;
 };
 /// Repeats the run with the actions that were recorded, and goes to that moment at once.
 struct LabSeek {

@@ -28,6 +28,7 @@ struct LabRequest {
     std::optional<std::uint64_t> to;
     std::optional<std::uint64_t> for_ms;
     std::optional<std::uint64_t> count;
+    bool is_dry_run = false;
 };
 void add_fields(BodyFields& from, LabRequest& request) {
     const Rules member{.max = kLabMembersMax, .is_max_unstated = true};
@@ -39,7 +40,8 @@ void add_fields(BodyFields& from, LabRequest& request) {
     from.add_optional(
         "speed", request.speed,
         {.about = "For play: simulated time per real time.", .min = 0.01, .max = 1000});
-    from.add_optional("at_ms", request.at_ms, {.about = "For seek.", .max = kLabTimeMaxMs});
+    from.add_optional("at_ms", request.at_ms,
+                      {.about = "For seek, and optional for act.", .max = kLabTimeMaxMs});
     from.add_optional("do", request.action, {"For act: one of the actions of the experiment."});
     from.add_optional("member", request.member, member);
     from.add_optional("members", request.members, member);
@@ -47,10 +49,11 @@ void add_fields(BodyFields& from, LabRequest& request) {
     from.add_optional("to", request.to, member);
     from.add_optional("for_ms", request.for_ms, {.max = kLabTimeMaxMs});
     from.add_optional("count", request.count, {.max = kLabMembersMax});
+    from.add_optional("dry_run", request.is_dry_run, {"For act: only check the action."});
 }
 
 /// The action in the format of a link, such as kill:3. The run checks names and members.
-Outcome<control::LabAct> act_of(const LabRequest& request) {
+Outcome<std::string> action_text_of(const LabRequest& request) {
     if (!request.action) return missing("do", R"("kill")");
     const std::string& action = *request.action;
     if (action.size() > kSocketIdBytesMax || action.contains(':')) {
@@ -66,14 +69,21 @@ Outcome<control::LabAct> act_of(const LabRequest& request) {
         numbers = {{"member", request.member}};
     } else if (action == "partition") {
         if (!request.members) return missing("members", "[0, 1, 2]");
-        return control::LabAct{fmt::format("partition:{}", fmt::join(*request.members, ","))};
+        return fmt::format("partition:{}", fmt::join(*request.members, ","));
     }
     std::string text = action;
     for (const auto& [key, number] : numbers) {
         if (!number) return missing(key, "3");
         text += fmt::format(":{}", *number);
     }
-    return control::LabAct{std::move(text)};
+    return text;
+}
+
+Outcome<control::LabAct> act_of(const LabRequest& request) {
+    std::string action = GV_TRY(action_text_of(request));
+    control::LabAct act{.action = std::move(action), .is_dry_run = request.is_dry_run};
+    if (request.at_ms) act.at_ms = static_cast<std::int64_t>(*request.at_ms);
+    return act;
 }
 
 }  // namespace

@@ -74,6 +74,17 @@ TEST(LabSession, actions_become_their_text) {
     EXPECT_EQ(text_of(R"({"type":"act","do":"add","count":10})"), "add:10");
 }
 
+TEST(LabSession, an_action_can_have_a_moment_and_be_a_dry_run) {
+    Bench bench;
+    Watcher watcher(bench);
+    watcher.say(R"({"type":"act","do":"heal"})");
+    EXPECT_FALSE(watcher.command<control::LabAct>().at_ms);
+    EXPECT_FALSE(watcher.command<control::LabAct>().is_dry_run);
+    watcher.say(R"({"type":"act","do":"heal","at_ms":700,"dry_run":true})");
+    EXPECT_EQ(watcher.command<control::LabAct>().at_ms, 700);
+    EXPECT_TRUE(watcher.command<control::LabAct>().is_dry_run);
+}
+
 TEST(LabSession, what_is_wrong_is_answered_and_the_socket_stays) {
     Bench bench;
     Watcher watcher(bench);

@@ -1,6 +1,7 @@
 #include "sim/lab/player.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/core.h>
 #include <utility>
 #include <variant>
@@ -88,14 +89,24 @@ void Player::handle(const control::LabSeek& seek) {
 void Player::handle(const control::LabAct& act) {
     auto action = parse_action(act.action);
     if (!action) return tell(std::unexpected(action.error()));
-    const auto timed = run_->act(*std::move(action));
-    if (!timed) return tell(std::unexpected(timed.error()));
+    const TimedAction timed{act.at_ms.value_or(run_->next_ms()), *std::move(action)};
+    const auto settings = run_->settings_with(timed);
+    if (!settings) return tell(std::unexpected(settings.error()));
+    tell(fmt::format(R"({{"type":"acted","action":"{}","link":"{}"}})", to_string(timed),
+                     settings->to_link()));
+    if (act.is_dry_run) return;
+    const auto acted = run_->act_at(timed);
+    assert(acted && "settings_with has accepted it");
     is_end_told_ = false;
-    tell(fmt::format(R"({{"type":"acted","action":"{}","link":"{}"}})", to_string(*timed),
-                     run_->settings().to_link()));
+    const auto moment = Moment(std::chrono::milliseconds(timed.at_ms));
+    if (act.at_ms) {
+        // A race simulates nothing if its goal is the present, as for an action at 0.
+        if (moment == run_->now()) run_->run_until(moment);
+        return race_to(moment);
+    }
     if (mode_ != Mode::paused) return;
     // Shows the effect on a paused run: simulates the millisecond of the action.
-    run_->run_until(Moment(std::chrono::milliseconds(timed->at_ms)));
+    run_->run_until(moment);
     tell_frame();
 }
 

@@ -103,5 +103,31 @@ TEST(LabPlayer, frames_are_merged_until_the_viewer_is_ready) {
     EXPECT_TRUE(driver.messages.back().contains(R"("thinned":4)")) << driver.messages.back();
 }
 
+TEST(LabPlayer, an_action_with_a_moment_takes_the_run_there_and_pauses) {
+    Driver driver;
+    driver.obey(control::LabPlay{1});
+    driver.obey(control::LabAct{.action = "kill:3", .at_ms = 7000});
+    EXPECT_TRUE(driver.messages.back().contains("actions=7000:kill:3;119000:kill:1"));
+    driver.run_for(1s, 0ms);
+    EXPECT_EQ(driver.messages.back(), R"({"type":"paused","at_ms":7000})");
+    EXPECT_TRUE(driver.messages.end()[-2].contains(R"({"at_ms":7000,"kind":"killed","member":3})"));
+}
+
+TEST(LabPlayer, an_action_at_the_beginning_is_shown) {
+    Driver driver;
+    driver.obey(control::LabAct{.action = "kill:3", .at_ms = 0});
+    driver.run_for(1s, 0ms);
+    EXPECT_TRUE(driver.messages.end()[-2].contains(R"({"at_ms":0,"kind":"killed","member":3})"));
+}
+
+TEST(LabPlayer, a_dry_run_changes_nothing) {
+    Driver driver;
+    driver.obey(control::LabAct{.action = "kill:3", .at_ms = 7000, .is_dry_run = true});
+    EXPECT_TRUE(driver.messages.back().contains("actions=7000:kill:3;119000:kill:1"));
+    EXPECT_EQ(driver.player.deadline(), kNever);
+    driver.obey(control::LabAct{.action = "heal", .at_ms = 8000});
+    EXPECT_TRUE(driver.messages.back().contains("actions=8000:heal;119000:kill:1"));
+}
+
 }  // namespace
 }  // namespace grapevine::sim::lab::player_test

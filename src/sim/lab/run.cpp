@@ -14,14 +14,7 @@ Moment moment_of(std::int64_t ms) {
     return Moment(std::chrono::milliseconds(ms));
 }
 
-}  // namespace
-
-Run::Run(Settings settings)
-    : settings_(std::move(settings)),
-      trial_(make_trial(settings_)),
-      end_(settings_.duration("duration_ms")) {}
-
-Outcome<std::unique_ptr<Run>> Run::create(Settings settings) {
+Outcome<void> check_actions(const Settings& settings) {
     std::size_t members = settings.members();
     const Duration duration = settings.duration("duration_ms");
     for (const TimedAction& timed : settings.actions()) {
@@ -32,6 +25,18 @@ Outcome<std::unique_ptr<Run>> Run::create(Settings settings) {
                       fmt::format("\"{}\" is after the end of the run", to_string(timed)),
                       "make duration_ms longer", "actions");
     }
+    return {};
+}
+
+}  // namespace
+
+Run::Run(Settings settings)
+    : settings_(std::move(settings)),
+      trial_(make_trial(settings_)),
+      end_(settings_.duration("duration_ms")) {}
+
+Outcome<std::unique_ptr<Run>> Run::create(Settings settings) {
+    GV_TRY_VOID(check_actions(settings));
     return std::unique_ptr<Run>(new Run(std::move(settings)));
 }
 
@@ -63,14 +68,29 @@ bool Run::has_ended() const {
     return has_begun_ && next_action_ == settings_.actions().size() && trial_->has_ended();
 }
 
-Outcome<TimedAction> Run::act(Action action) {
-    if (now_ >= end_) {
+Outcome<Settings> Run::settings_with(const TimedAction& timed) const {
+    if (moment_of(timed.at_ms) >= end_) {
         return refuse(Refusal::Code::conflict, "the run has ended",
                       "start a new run, or go back to an earlier moment");
     }
-    GV_TRY_VOID(trial_->check(action));
-    TimedAction timed{has_begun_ ? now_ms() + 1 : 0, std::move(action)};
-    GV_TRY_VOID(settings_.add(timed));
+    if (timed.at_ms < next_ms()) {
+        return refuse(Refusal::Code::conflict, fmt::format("the run is past {} ms", timed.at_ms),
+                      "go back to an earlier moment first", "at_ms");
+    }
+    Settings settings = settings_;
+    GV_TRY_VOID(settings.add(timed));
+    GV_TRY_VOID(check_actions(settings));
+    return settings;
+}
+
+Outcome<void> Run::act_at(const TimedAction& timed) {
+    settings_ = GV_TRY(settings_with(timed));
+    return {};
+}
+
+Outcome<TimedAction> Run::act(Action action) {
+    TimedAction timed{next_ms(), std::move(action)};
+    GV_TRY_VOID(act_at(timed));
     return timed;
 }
 

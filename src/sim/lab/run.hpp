@@ -36,9 +36,15 @@ public:
     /// True if nothing more happens without an action, or the duration is over.
     [[nodiscard]] bool has_ended() const;
 
-    /// Executes the action in the next millisecond and records it. Refused, without effect: a
-    /// member that does not exist, an action that the experiment does not support, more than
-    /// kLabActionsMax, and a run that has ended.
+    /// The first moment at which an action can still happen: 0 before the first `run_until`, then
+    /// the next millisecond.
+    [[nodiscard]] std::int64_t next_ms() const { return has_begun_ ? now_ms() + 1 : 0; }
+    /// The settings that `act_at` would leave, or its refusal.
+    [[nodiscard]] Outcome<Settings> settings_with(const TimedAction& timed) const;
+    /// Records the action, which `run_until` executes. Refused, without effect: a moment before
+    /// `next_ms` or after the duration, and whatever `create` would refuse in the new link.
+    [[nodiscard]] Outcome<void> act_at(const TimedAction& timed);
+    /// Calls `act_at` with `next_ms`.
     [[nodiscard]] Outcome<TimedAction> act(Action action);
 
     /// What has happened since the last frame. The first frame has the states of all members.

@@ -86,6 +86,35 @@ TEST(LabRun, what_was_done_live_is_in_the_link_and_replays) {
     }
 }
 
+TEST(LabRun, an_action_with_a_moment_gives_one_hash_wherever_the_run_stands) {
+    for (const std::string link : kLinks) {
+        // By the last of these moments, some of the runs have ended by themselves.
+        for (const Duration now : {0ms, 450ms, 29'999ms}) {
+            const auto live = run_of(link);
+            live->run_until(Moment(now));
+            ASSERT_TRUE(live->act_at(*parse_timed_action("30000:rumor:7")));
+            while (!live->has_ended()) live->run_until(live->now() + 1s);
+            EXPECT_EQ(live->trace_hash(), hash_of(link + "&actions=30000:rumor:7")) << link;
+        }
+    }
+}
+
+TEST(LabRun, an_action_needs_a_moment_between_the_present_and_the_end) {
+    const auto run = run_of("experiment=rumor&members=50&source=-1&duration_ms=5000");
+    run->run_until(Moment(300ms));
+    EXPECT_FALSE(run->act_at(*parse_timed_action("300:heal")));
+    EXPECT_FALSE(run->act_at(*parse_timed_action("5000:heal")));
+    EXPECT_TRUE(run->settings().actions().empty());
+    EXPECT_TRUE(run->act_at(*parse_timed_action("301:heal")));
+    EXPECT_TRUE(run->act_at(*parse_timed_action("4999:heal")));
+}
+
+TEST(LabRun, an_action_that_would_make_the_link_invalid_is_refused) {
+    const auto run = run_of("experiment=story&members=3&actions=9000:add:4");
+    EXPECT_FALSE(run->act(*parse_action("add:2")));
+    EXPECT_TRUE(run->act(*parse_action("add:1")));
+}
+
 TEST(LabRun, to_begin_anew_and_go_to_a_moment_gives_the_same_state) {
     const std::string link = std::string(kLinks[0]) + kActions;
     const auto first = run_of(link);
