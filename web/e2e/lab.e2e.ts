@@ -9,6 +9,7 @@ import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
 import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
 import { unreached } from "./support/keyboard.ts";
+import { killAndCut, kUnevenRuns, playBothToEnd, setSpeed, unfold } from "./support/lab.ts";
 
 const kRumor = "experiment=rumor&members=300&seed=7&k=2&algorithm=push";
 
@@ -19,22 +20,12 @@ async function lab(link: string, width = 1440, height = 1000): Promise<Page> {
   const viewport = { width, height };
   const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${link}`, { viewport });
   open.push(seen);
-  await seen.page.locator(".lab-canvas[data-frame], .lab-bars").first().waitFor();
+  await seen.page.locator(".lab-canvas[data-frame]:not([data-frame='0']), .lab-bars").first().waitFor();
   return seen.page;
-}
-
-async function unfold(page: Page, title: string): Promise<void> {
-  const fold = page.locator(".lab-fold", { has: page.getByText(title, { exact: true }) });
-  if (await fold.getAttribute("open") === null) await fold.getByText(title, { exact: true }).click();
-  await fold.locator("input, button").first().waitFor();
 }
 
 async function unfoldAll(page: Page): Promise<void> {
   for (const title of ["Settings", "Interfere", "Share and save"]) await unfold(page, title);
-}
-
-async function setSpeed(page: Page, power: number): Promise<void> {
-  await page.locator(".lab-speed input").fill(String(power));
 }
 
 /** Plays at full speed. Returns the hash of the first run. */
@@ -186,6 +177,37 @@ describe("the course of a run", () => {
   });
 });
 
+describe("after a rewind", () => {
+  /** Plays a run to the end of its duration, and shows the moment 2 s. */
+  async function rewound(): Promise<{ page: Page; hash: string }> {
+    const page = await lab("experiment=group&members=8&seed=3&duration_ms=5000");
+    const hash = await playToEnd(page);
+    await page.getByLabel("Moment of the run").fill("10");
+    await page.getByText("round 10, 2.00 s").waitFor();
+    return { page, hash };
+  }
+
+  test("an action lands at the shown moment, and the link replays the run", async () => {
+    const { page } = await rewound();
+    await unfold(page, "Interfere");
+    await page.getByRole("button", { name: "Kill", exact: true }).click();
+    await page.getByText("2.00 s: member 0 is killed").last().waitFor();
+    expect(await address(page)).toContain("actions=2001:kill:0");
+    expect(await page.locator(".lab-hash").count()).toBe(0);
+    const hash = await playToEnd(page);
+    expect(await playToEnd(await lab((await address(page)).replace("#/lab?", "")))).toBe(hash);
+  });
+
+  test("Play continues from the shown moment, to the same end", async () => {
+    const { page, hash } = await rewound();
+    await setSpeed(page, -2);
+    await page.getByRole("button", { name: "▶ Play" }).click();
+    await page.getByText(/round 1\d, 2\.\d\d s · playing/).waitFor();
+    await setSpeed(page, 3);
+    expect(await page.locator(".lab-hash").textContent()).toBe(hash);
+  });
+});
+
 describe("acting on members", () => {
   test("a line cuts, a drag clogs, buttons heal and add; all of it is in the link", async () => {
     const page = await lab(kRumor);
@@ -228,6 +250,23 @@ describe("acting on members", () => {
     await page.waitForURL(/members=200/);
   });
 
+  test("a setting that the daemon refuses leaves no old run to play", async () => {
+    const page = await lab(`${kRumor}&actions=400:kill:250`);
+    await playToEnd(page);
+    await page.getByRole("button", { name: "To the beginning" }).click();
+    await unfoldAll(page);
+    await page.locator(".lab-fields").getByLabel("Members", { exact: true }).fill("30");
+    await page.keyboard.press("Tab");
+    await page.getByText("there is no member 250").waitFor();
+    for (const name of ["▶ Play", "Step ▸", "Copy the link of this run"]) {
+      expect(await page.getByRole("button", { name }).isDisabled(), name).toBe(true);
+    }
+    expect(await page.locator(".lab-hash, .lab-legend li, .lab-notes").count()).toBe(0);
+    await page.getByText("1 action in this run").click();
+    await page.getByRole("button", { name: "Start again without actions" }).click();
+    await page.waitForURL(/members=30&/);
+  });
+
   test("a refused action is reported, and the run continues", async () => {
     const page = await lab(kRumor);
     await unfold(page, "Interfere");
@@ -249,6 +288,41 @@ describe("two runs beside each other", () => {
     const hashes = await page.locator(".lab-hash").allTextContents();
     expect(hashes[0]).not.toBe(hashes[1]);
     await picture(page, "lab-compare");
+  });
+
+  test("a kill and a cut have one moment in both, so a reader of the link gets the same hashes", async () => {
+    const page = await lab(kUnevenRuns);
+    const link = await killAndCut(page);
+    expect(await playBothToEnd(page)).toEqual(await playBothToEnd(await lab(link)));
+  });
+
+  test("an action after both have ended by themselves is replayed too", async () => {
+    const page = await lab(`${kRumor}&compare=k:4`);
+    await playBothToEnd(page);
+    await unfold(page, "Interfere");
+    await page.getByRole("button", { name: "Start a rumor" }).click();
+    await page.waitForURL(/rumor:0/);
+    const link = (await address(page)).replace("#/lab?", "");
+    expect(await playBothToEnd(page)).toEqual(await playBothToEnd(await lab(link)));
+  });
+
+  test("an action that one of them refuses happens in neither", async () => {
+    const page = await lab(`${kRumor}&compare=members:20`);
+    await unfold(page, "Interfere");
+    for (const member of ["25", "3"]) {
+      await page.getByLabel("Member", { exact: true }).fill(member);
+      await page.getByRole("button", { name: "Kill", exact: true }).click();
+      if (member === "25") await page.getByText(/there is no member 25/).waitFor();
+    }
+    await page.waitForURL(/kill:3/);
+    expect(await address(page)).toContain("actions=0:kill:3&");
+  });
+
+  test("the link has the second run as soon as it is chosen", async () => {
+    const page = await lab(kRumor);
+    await unfold(page, "Settings");
+    await page.getByLabel("A second run beside it").check();
+    await page.waitForURL(/compare=algorithm:pull/);
   });
 
   test("two runs without a difference are the same run", async () => {

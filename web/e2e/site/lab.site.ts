@@ -6,10 +6,12 @@ import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { comparedSettings, readLink, runLink } from "../../src/lab/link.ts";
 import type { ActionName, Catalogue, ExperimentDescription } from "../../src/lab/protocol.ts";
 import { Bed } from "../support/bed.ts";
 import { closeClean, openPage } from "../support/browser.ts";
 import { programPath } from "../support/daemons.ts";
+import { killAndCut, kUnevenRuns, playBothToEnd } from "../support/lab.ts";
 import type { PageServer } from "../support/page_server.ts";
 import { kSite, serveSite, Visitor } from "./file_server.ts";
 
@@ -121,6 +123,15 @@ test("what a user does is in the link, and a refused action is explained", async
   await kill("3");
   await page.waitForFunction(() => location.hash.includes("kill"));
   expect(await playToEnd(page)).toBe(await hashOfProgram(`${kRumor}&actions=0:kill:3`));
+});
+
+test("two compared runs with a kill and a cut have the hashes of their link, for a reader and in the program", async () => {
+  const page = await visitor.open(`#/lab?${kUnevenRuns}`);
+  const link = await killAndCut(page);
+  const hashes = await playBothToEnd(page);
+  expect(await playBothToEnd(await visitor.open(`#/lab?${link}`))).toEqual(hashes);
+  const runs = [readLink(link).settings, comparedSettings(readLink(link))];
+  expect(await Promise.all(runs.map((settings) => hashOfProgram(runLink(settings))))).toEqual(hashes);
 });
 
 test("ten tabs play at once", async () => {

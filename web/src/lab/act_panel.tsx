@@ -6,6 +6,7 @@ import { counted } from "../common/words";
 import { actionsOfLink, actionWords } from "./actions";
 import { kClogMs, type Bench, type Tool } from "./bench";
 import { memberWords } from "./keys";
+import { runLink } from "./link";
 
 const kTools: Record<Tool, readonly [title: string, hint: string]> = {
   select: ["Look", "Click a member to see its state."],
@@ -59,7 +60,7 @@ function OneMember({ bench }: { bench: Bench }) {
     <div class="row">
       <NumberBox label="Member" value={member} onInput={(value) => { bench.selected.value = value; }} />
       {(["rumor", "kill", "restart"] as const).filter((name) => bench.allows(name)).map((name) => (
-        <button key={name} type="button" onClick={() => bench.act({ do: name, member })}>{kTools[name][0]}</button>
+        <button key={name} type="button" onClick={() => bench.controls.act({ do: name, member })}>{kTools[name][0]}</button>
       ))}
       <span class="quiet">{memberWords(bench, player, member)}</span>
     </div>
@@ -79,7 +80,7 @@ function CutOff({ bench }: { bench: Bench }) {
       <NumberBox label="Members" value={from} onInput={setFrom} />
       <NumberBox label="to" value={last} onInput={setTo} />
       <button type="button" disabled={members.length === 0}
-        onClick={() => bench.act({ do: "partition", members })}>Cut off</button>
+        onClick={() => bench.controls.act({ do: "partition", members })}>Cut off</button>
     </div>
   );
 }
@@ -92,11 +93,11 @@ function SeveralMembers({ bench }: { bench: Bench }) {
     <>
       {bench.allows("partition") && <CutOff bench={bench} />}
       <div class="row">
-        {bench.allows("heal") && <button type="button" onClick={() => bench.act({ do: "heal" })}>Heal all</button>}
+        {bench.allows("heal") && <button type="button" onClick={() => bench.controls.act({ do: "heal" })}>Heal all</button>}
         {bench.allows("add") && (
           <>
             <NumberBox label="Add" value={count} onInput={setCount} />
-            <button type="button" onClick={() => bench.act({ do: "add", count })}>Add members</button>
+            <button type="button" onClick={() => bench.controls.act({ do: "add", count })}>Add members</button>
           </>
         )}
       </div>
@@ -104,7 +105,7 @@ function SeveralMembers({ bench }: { bench: Bench }) {
         <div class="row">
           <NumberBox label="Link from" value={from} onInput={setFrom} />
           <NumberBox label="to" value={to} onInput={setTo} />
-          <button type="button" onClick={() => bench.act({ do: "clog", from, to, for_ms: kClogMs })}>{kTools.clog[0]}</button>
+          <button type="button" onClick={() => bench.controls.act({ do: "clog", from, to, for_ms: kClogMs })}>{kTools.clog[0]}</button>
         </div>
       )}
     </>
@@ -113,7 +114,7 @@ function SeveralMembers({ bench }: { bench: Bench }) {
 
 /** The actions so far. They are part of the link. */
 function Done({ bench }: { bench: Bench }) {
-  const actions = actionsOfLink(bench.first?.link.value ?? "");
+  const actions = actionsOfLink(runLink(bench.link.value.settings));
   if (actions.length === 0) return null;
   return (
     <details class="lab-done">

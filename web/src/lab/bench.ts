@@ -1,8 +1,8 @@
 // One run, or two to compare, with their settings and the chosen tool. The lab and the chapters of
 // the walk show parts of it.
 //
-// A change of a setting starts the runs again, paused. Actions apply to both runs, so that these
-// differ only in settings.
+// A change of a setting starts the runs again, paused. Actions apply to both runs at the same
+// moment, so that these differ only in settings.
 
 import { computed, signal } from "@preact/signals";
 
@@ -12,8 +12,9 @@ import {
   comparedSettings, experimentOf, moveToExperiment, pageLink, readLink, runLink, settingProblem, type LabLink,
   type LinkSettings,
 } from "./link";
+import { Lockstep } from "./lockstep";
 import { hasOnlyOpening, withOpening } from "./opening";
-import type { Action, ActionName, Catalogue, ExperimentDescription } from "./protocol";
+import type { ActionName, Catalogue, ExperimentDescription } from "./protocol";
 import { LabPlayer, type OpenSocket } from "./player";
 
 export type Tool = "select" | "rumor" | "kill" | "restart" | "partition" | "clog";
@@ -30,6 +31,7 @@ const kSlowExperiments = ["rumor", "average"];
 export class Bench {
   readonly link = signal<LabLink>({ settings: {}, compare: null });
   readonly players = signal<LabPlayer[]>([]);
+  readonly controls = new Lockstep(this.players, () => this.startIfDue());
   readonly tool = signal<Tool>("select");
   readonly selected = signal(-1);
   readonly layout = signal<LayoutName>("circle");
@@ -49,7 +51,9 @@ export class Bench {
 
   private restartTimer_: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(readonly catalogue: Catalogue, private readonly open_: OpenSocket) {}
+  constructor(readonly catalogue: Catalogue, private readonly open_: OpenSocket) {
+    this.controls.onActed = (action) => { this.said.value = actionWords(action); };
+  }
 
   get first(): LabPlayer | undefined {
     return this.players.value[0];
@@ -87,6 +91,8 @@ export class Bench {
   /** Starts all runs again, paused. */
   startAgain(): void {
     clearTimeout(this.restartTimer_);
+    this.restartTimer_ = undefined;
+    this.controls.clear();
     const link = this.link.value;
     const wanted = link.compare === null ? 1 : 2;
     const players = this.players.value.slice(0, wanted);
@@ -148,20 +154,6 @@ export class Bench {
     this.players.value.forEach(action);
   }
 
-  act(action: Action): void {
-    this.each((player) => player.act(action));
-    this.said.value = actionWords(action);
-  }
-
-  get isPlaying(): boolean {
-    return this.players.value.some((player) => player.phase.value === "playing");
-  }
-
-  toggle(): void {
-    const { isPlaying } = this;
-    this.each((player) => (isPlaying ? player.pause() : player.play()));
-  }
-
   nextLayout(): void {
     const names = Object.keys(kLayouts) as LayoutName[];
     this.layout.value = names[(names.indexOf(this.layout.value) + 1) % names.length] ?? "circle";
@@ -169,8 +161,14 @@ export class Bench {
 
   dispose(): void {
     clearTimeout(this.restartTimer_);
+    this.controls.clear();
     this.each((player) => player.close());
     this.players.value = [];
+  }
+
+  /** A command right after a change of a setting is meant for the new run. */
+  private startIfDue(): void {
+    if (this.restartTimer_ !== undefined) this.startAgain();
   }
 
   private changeLink(link: LabLink, name: string, text: string | null): void {
@@ -189,9 +187,12 @@ export class Bench {
     return player;
   }
 
-  /** The daemon sends back its canonical link, with all actions. */
+  /** The daemon sends back its canonical link, with all actions. Until then there is no run to share. */
   private followLink(link: string): void {
-    if (link === "") return;
+    if (link === "") {
+      this.address.value = "";
+      return;
+    }
     this.link.value = { settings: readLink(link).settings, compare: this.link.value.compare };
     this.address.value = pageLink(this.link.value);
     this.onAddress(this.address.value);

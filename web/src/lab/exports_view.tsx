@@ -50,7 +50,7 @@ async function saveAnimation(bench: Bench, player: LabPlayer): Promise<void> {
   canvas.height = kAnimationPixels;
   const context = canvas.getContext("2d", { willReadFrequently: true });
   if (context === null) throw new Error("This browser cannot draw the animation.");
-  bench.each((each) => each.pause());
+  bench.controls.pause();
   const maker = new SceneMaker(player);
   const file = await animationGif(player, () => maker.scene(bench.layout.value), context);
   download(fileName(player, "gif"), "image/gif", file);

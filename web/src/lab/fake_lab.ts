@@ -235,14 +235,16 @@ export class FakeLabSocket implements LabSocket {
   }
 
   private act(request: LabRequest & { type: "act" }): void {
-    const at = this.round_ * this.interval_;
-    let action = `${at}:${request.do}`;
+    const at = request.at_ms ?? this.round_ * this.interval_;
+    const action = `${at}:${request.do}${"member" in request ? `:${request.member}` : ""}`;
+    const link = `${this.link_}${this.link_.includes("actions=") ? ";" : "&actions="}${action}`;
+    this.emit({ type: "acted", action, link });
+    if (request.dry_run === true) return;
+    this.link_ = link;
     if ("member" in request) {
-      action += `:${request.member}`;
       this.states_[request.member] = request.do === "kill" ? 3 : request.do === "rumor" ? 1 : 0;
       this.emitFrame([[request.member, this.states_[request.member] ?? 0]], [], []);
     }
-    this.link_ += this.link_.includes("actions=") ? `;${action}` : `&actions=${action}`;
-    this.emit({ type: "acted", action, link: this.link_ });
+    this.halt();
   }
 }

@@ -21,13 +21,13 @@ function clog(bench: Bench, member: number): void {
     return;
   }
   bench.clogFrom.value = -1;
-  bench.act({ do: "clog", from, to: member, for_ms: kClogMs });
+  bench.controls.act({ do: "clog", from, to: member, for_ms: kClogMs });
 }
 
 function actOn(bench: Bench, member: number, tool: Tool | undefined): boolean {
   if (member < 0 || tool === undefined || tool === "select" || !bench.allows(tool)) return false;
   if (tool === "clog") clog(bench, member);
-  else if (tool !== "partition") bench.act({ do: tool, member });
+  else if (tool !== "partition") bench.controls.act({ do: tool, member });
   return true;
 }
 
@@ -41,10 +41,10 @@ export function keyAction(bench: Bench, player: LabPlayer, places: Places, key: 
     return true;
   }
   switch (key.toLowerCase()) {
-    case " ": bench.toggle(); return true;
-    case ".": bench.each((each) => each.step()); return true;
-    case ",": bench.each((each) => each.stepBack()); return true;
-    case "h": if (bench.allows("heal")) bench.act({ do: "heal" }); return true;
+    case " ": bench.controls.toggle(); return true;
+    case ".": bench.controls.step(); return true;
+    case ",": bench.controls.stepBack(); return true;
+    case "h": if (bench.allows("heal")) bench.controls.act({ do: "heal" }); return true;
     case "l": bench.nextLayout(); return true;
     case "enter": return actOn(bench, selected, bench.tool.value);
     default: return actOn(bench, selected, kKeysOfTools[key.toLowerCase()]);

@@ -83,18 +83,18 @@ class Painter {
     if (tool === "partition") {
       const members = membersBeyond(places, from, to);
       const isLine = Math.hypot(to[0] - from[0], to[1] - from[1]) > kLineLeast;
-      if (isLine && members.length > 0) bench.act({ do: "partition", members });
+      if (isLine && members.length > 0) bench.controls.act({ do: "partition", members });
       return;
     }
     const member = nearest(places, ...to, kReach);
     if (member < 0) return;
     if (tool === "clog") {
       const first = nearest(places, ...from, kReach);
-      if (first >= 0 && first !== member) bench.act({ do: "clog", from: first, to: member, for_ms: kClogMs });
+      if (first >= 0 && first !== member) bench.controls.act({ do: "clog", from: first, to: member, for_ms: kClogMs });
       return;
     }
     bench.selected.value = member;
-    if (tool !== "select") bench.act({ do: tool, member });
+    if (tool !== "select") bench.controls.act({ do: tool, member });
   }
 
   /** Packets are visible as long as in the run, but at least kFlightMs. */

@@ -2,6 +2,7 @@ import { expect, test, vi } from "vitest";
 import { FakeLabSocket, kFakeCatalogue } from "./fake_lab";
 import { Bench } from "./bench";
 import { animationIndexes, gifPalette, kAnimationFramesMax, pointsCsv, runJson } from "./exports";
+import { kCommandsWaitingMax } from "./lockstep";
 import { kLightPalette } from "./palette";
 import { pictureSvg } from "./picture";
 import { kRequestsWaitingMax, LabPlayer, runToEnd } from "./player";
@@ -97,6 +98,7 @@ test("an action after the end continues the run", () => {
   const player = new LabPlayer(() => socket);
   player.start(kLink);
   socket.onopen?.(undefined as never);
+  socket.emit({ type: "started", link: kLink, members: 60, interval_ms: 200 });
   socket.emit({ type: "ended", at_ms: 400, trace_hash: "0", link: kLink, summary: {} });
   expect(player.phase.value).toBe("ended");
   socket.emit({ type: "acted", action: "400:rumor:5", link: `${kLink}&actions=400:rumor:5` });
@@ -130,7 +132,7 @@ test("requests wait until the socket is open, up to a limit", () => {
   const socket = new FakeLabSocket();
   const player = new LabPlayer(() => socket);
   player.start(kLink);
-  for (let each = 0; each < kRequestsWaitingMax + 5; each += 1) player.act({ do: "heal" });
+  for (let each = 0; each < kRequestsWaitingMax + 5; each += 1) player.step();
   expect(socket.received.length).toBe(0);
   socket.onopen?.(undefined as never);
   expect(socket.received.length).toBe(kRequestsWaitingMax);
@@ -211,16 +213,85 @@ test("an action applies to both runs, and is in the address", async () => {
   });
   bench.openLink(`${kLink}&compare=k:4`);
   await vi.advanceTimersByTimeAsync(10);
-  bench.act({ do: "kill", member: 3 });
+  bench.controls.act({ do: "kill", member: 3 });
   await vi.advanceTimersByTimeAsync(1);
-  expect(sockets.map((socket) => socket.received[1])).toEqual(
-    [0, 1].map(() => ({ type: "act", do: "kill", member: 3 })),
+  expect(sockets.map((socket) => socket.received.at(-1))).toEqual(
+    [0, 1].map(() => ({ type: "act", do: "kill", member: 3, at_ms: 0 })),
   );
   expect(bench.address.value).toContain("actions=0:kill:3");
   expect(bench.address.value).toContain("compare=k:4");
   expect(bench.players.value[1]?.link.value).toContain("k=4");
   bench.dispose();
   vi.useRealTimers();
+});
+
+test("commands wait for an action in their order, up to a limit", async () => {
+  const socket = open();
+  const bench = new Bench(kFakeCatalogue, () => socket);
+  bench.openLink(kLink);
+  await vi.waitFor(() => expect(bench.address.value).not.toBe(""));
+  // The first action is under way, and does not wait.
+  const members = Array.from({ length: 1 + kCommandsWaitingMax }, (_, index) => index + 1);
+  for (const member of members) bench.controls.act({ do: "kill", member });
+  expect(bench.controls.problem.value).toBe("");
+  bench.controls.act({ do: "heal" });
+  expect(bench.controls.problem.value).toContain("Too many commands");
+  await vi.waitFor(() => expect(bench.link.value.settings.actions).toBe(members.map((each) => `0:kill:${each}`).join(";")));
+  bench.dispose();
+});
+
+test("Play right after a change of a setting plays the new run", async () => {
+  const socket = open();
+  const bench = new Bench(kFakeCatalogue, () => socket);
+  bench.openLink(kLink);
+  await vi.waitFor(() => expect(bench.address.value).not.toBe(""));
+  bench.setSetting("members", "80");
+  bench.controls.toggle();
+  await vi.waitFor(() => expect(bench.first?.phase.value).toBe("ended"));
+  expect(socket.received.map((request) => request.type)).toEqual(["start", "start", "play"]);
+  expect(bench.first?.store.memberCount).toBe(80);
+  bench.dispose();
+});
+
+/** A player with three frames, whose socket does not answer. */
+function playerWithFrames(): { player: LabPlayer; socket: FakeLabSocket } {
+  const socket = open();
+  socket.send = () => undefined;
+  const player = new LabPlayer(() => socket);
+  player.start(kLink);
+  socket.emit({ type: "started", link: kLink, members: 60, interval_ms: 200 });
+  for (const number of [1, 2, 3]) socket.emit({ type: "frame", number, at_ms: (number - 1) * 200 });
+  return { player, socket };
+}
+
+test("a frame that was on its way does not replace the earlier moment that is shown", () => {
+  const { player, socket } = playerWithFrames();
+  player.showAt(200);
+  socket.emit({ type: "frame", number: 4, at_ms: 600 });
+  expect([player.store.shown?.at_ms, player.store.latestMs]).toEqual([200, 600]);
+  player.close();
+});
+
+test("a late answer to Play does not undo a pause", () => {
+  const { player, socket } = playerWithFrames();
+  player.play();
+  player.pause();
+  socket.emit({ type: "playing", real_speed: 1 });
+  expect(player.phase.value).toBe("paused");
+  player.close();
+});
+
+test("a rewind ignores late messages about the dropped frames, and the notes of the replay", async () => {
+  const { player, socket } = playerWithFrames();
+  player.showAt(200);
+  const isRewound = player.rewindToShown();
+  socket.emit({ type: "frame", number: 4, at_ms: 600 });
+  socket.emit({ type: "ended", at_ms: 600, trace_hash: "0", link: kLink, summary: {} });
+  socket.emit({ type: "frame", number: 1, at_ms: 200, notes: [{ at_ms: 7, kind: "killed", member: 1 }] });
+  socket.emit({ type: "paused" });
+  expect(await isRewound).toBe(true);
+  expect(player.store).toMatchObject({ latestMs: 200, isAtEnd: true, ended: null, notes: [] });
+  player.close();
 });
 
 test("an invalid setting is refused with a reason and starts no run", async () => {

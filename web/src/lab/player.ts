@@ -41,11 +41,17 @@ export interface LabSocket {
 
 export type OpenSocket = () => LabSocket;
 
+/** A request whose answer is awaited. `settle` gets null if the request is refused or the run is gone. */
+interface Awaited {
+  request: LabRequest;
+  settle: (answer: LabMessage | null) => void;
+}
+
 export class LabPlayer {
   readonly store = new RunStore();
   readonly phase = signal<Phase>("idle");
   readonly problem = signal("");
-  /** The canonical link of the run with all actions; empty before the first start. */
+  /** The canonical link of the run with all actions; empty until the run has started. */
   readonly link = signal("");
   readonly speed = signal(1);
   readonly realSpeed = signal(1);
@@ -60,7 +66,11 @@ export class LabPlayer {
   private socket_: LabSocket | null = null;
   private isOpen_ = false;
   private waiting_: LabRequest[] = [];
+  private awaited_: Awaited | null = null;
+  /** True from the request of a rewind until its frame. Earlier messages are about the dropped frames. */
+  private isRewinding_ = false;
   private playsWhenStarted_ = false;
+  private isLastRequestPlay_ = false;
   private isStepping_ = false;
   private stepTimer_: ReturnType<typeof setTimeout> | undefined;
   private stepAskedAt_ = 0;
@@ -70,19 +80,30 @@ export class LabPlayer {
 
   constructor(private readonly open_: OpenSocket) {}
 
+  /** False after a refused start and after a lost connection. */
+  get hasRun(): boolean {
+    return this.phase.value !== "idle" && this.phase.value !== "lost";
+  }
+
+  /** The old run is gone at once, also if the new one is refused. */
   start(link: string): void {
     this.playsWhenStarted_ = false;
     this.problem.value = "";
-    // The answer to an earlier start would be taken for the answer to this one.
-    if (this.phase.value === "connecting") this.close();
+    // The answer to an earlier request would be taken for the answer to this one.
+    if (this.phase.value === "connecting" || this.awaited_ !== null) this.close();
+    this.pause();
+    this.store.clear();
+    this.link.value = "";
+    this.redraw();
     if (this.socket_ === null) this.connect();
     this.phase.value = "connecting";
     this.send({ type: "start", link });
   }
 
+  /** Plays on from the last frame. */
   play(): void {
-    this.store.moveTo(this.store.frameCount - 1);
-    if (this.phase.value === "ended" || this.phase.value === "lost") return;
+    if (this.phase.value === "connecting") return this.playWhenStarted(this.speed.value);
+    if (this.phase.value === "ended" || !this.hasRun) return;
     this.phase.value = "playing";
     this.drive();
   }
@@ -108,22 +129,43 @@ export class LabPlayer {
     else this.send({ type: "pause" });
   }
 
+  /** Like `pause`, but also stops a step that is under way. */
+  halt(): void {
+    if (this.phase.value === "ended" || !this.hasRun) return;
+    if (this.phase.value === "playing") this.phase.value = "paused";
+    this.playsWhenStarted_ = false;
+    this.stopStepping();
+    this.send({ type: "pause" });
+  }
+
+  /** Plays one interval after the last frame. */
   step(): void {
-    // Before the last frame, show the next stored frame.
-    if (!this.store.isAtEnd) return this.show(this.store.cursor + 1);
-    if (this.phase.value === "ended" || this.phase.value === "lost") return;
-    this.phase.value = "paused";
+    if (this.phase.value === "ended" || !this.hasRun) return;
+    if (this.phase.value !== "connecting") this.phase.value = "paused";
+    this.stopStepping();
     this.send({ type: "step" });
   }
 
-  stepBack(): void {
-    this.pause();
-    this.show(this.store.cursor - 1);
+  /** If an earlier frame is shown, drops the later ones and takes the run back to it. False: that has failed. */
+  async rewindToShown(): Promise<boolean> {
+    if (!this.hasRun || this.store.isAtEnd) return this.hasRun;
+    this.store.dropAfterShown();
+    this.problem.value = "";
+    this.phase.value = "seeking";
+    this.isRewinding_ = true;
+    this.redraw();
+    return await this.ask({ type: "seek", at_ms: this.store.latestMs }) !== null;
   }
 
-  act(action: Action): void {
-    this.store.moveTo(this.store.frameCount - 1);
-    this.send({ type: "act", ...action });
+  /** The moment that the action would get: `atMs`, or the next possible one. Null: the run refuses it. */
+  async check(action: Action, atMs?: number): Promise<number | null> {
+    const answer = await this.ask({ type: "act", ...action, ...(atMs === undefined ? {} : { at_ms: atMs }), dry_run: true });
+    return answer?.type === "acted" ? answer.at_ms : null;
+  }
+
+  /** Executes the action at a moment that has not passed, and pauses there. False: the run refuses it. */
+  async act(action: Action, atMs: number): Promise<boolean> {
+    return await this.ask({ type: "act", ...action, at_ms: atMs }) !== null;
   }
 
   setSpeed(speed: number): void {
@@ -165,6 +207,7 @@ export class LabPlayer {
 
   close(): void {
     this.stopStepping();
+    this.settle(null);
     clearTimeout(this.drawTimer_);
     this.drawTimer_ = undefined;
     this.waiting_ = [];
@@ -234,6 +277,7 @@ export class LabPlayer {
     };
     socket.onclose = (event: { reason?: string } | undefined) => {
       this.stopStepping();
+      this.settle(null);
       this.socket_ = null;
       const wasOpen = this.isOpen_;
       this.isOpen_ = false;
@@ -250,41 +294,74 @@ export class LabPlayer {
 
   private send(request: LabRequest): void {
     if (this.socket_ === null) return;
+    this.isLastRequestPlay_ = request.type === "play";
     if (this.isOpen_) this.socket_.send(JSON.stringify(request));
     else if (this.waiting_.length < kRequestsWaitingMax) this.waiting_.push(request);
+  }
+
+  /** One request at a time. */
+  private ask(request: LabRequest): Promise<LabMessage | null> {
+    if (!this.hasRun || this.socket_ === null) return Promise.resolve(null);
+    return new Promise((settle) => {
+      this.awaited_ = { request, settle };
+      this.send(request);
+    });
+  }
+
+  private settle(answer: LabMessage | null): void {
+    this.awaited_?.settle(answer);
+    this.awaited_ = null;
+    this.isRewinding_ = false;
+  }
+
+  /** A rewind and an action are done when the run stands still. For a dry run, that answers an earlier request. */
+  private settleArrival(message: LabMessage): void {
+    if (!this.awaitsDryRun) this.settle(message);
+  }
+
+  private get awaitsDryRun(): boolean {
+    return this.awaited_?.request.type === "act" && this.awaited_.request.dry_run === true;
   }
 
   private receive(text: string): void {
     const message = readMessage(text);
     if (message === null) this.refused += 1;
-    else this.take(message);
+    else if (!this.isOutdated(message)) this.take(message);
+  }
+
+  /** Whether the daemon sent the message before it replaced the run by a start or a rewind. */
+  private isOutdated(message: LabMessage): boolean {
+    if (message.type === "started" || message.type === "error" || message.type === "closed") return false;
+    if (this.isRewinding_) return message.type !== "frame" || message.number !== 1;
+    return this.store.started === null;
   }
 
   private take(message: LabMessage): void {
     switch (message.type) {
       case "started":
-        this.stopStepping();
         this.store.begin(message);
         this.link.value = message.link;
-        if (this.phase.value !== "playing") this.phase.value = "paused";
+        this.phase.value = "paused";
         if (this.playsWhenStarted_) this.play();
         this.playsWhenStarted_ = false;
         this.onStarted(message);
         this.redraw();
         return;
       case "frame":
-        this.store.apply(message);
+        this.keep(message);
         if (this.phase.value === "seeking") this.phase.value = "paused";
         this.onFrame(message);
         this.redrawSoon();
         return;
       case "acted":
         this.problem.value = "";
+        if (this.awaitsDryRun) return this.settle(message);
         this.link.value = message.link;
         // An action can continue a run that has ended.
         if (this.phase.value === "ended") {
           this.store.ended = null;
           this.phase.value = "paused";
+          this.redraw();
         }
         return;
       case "paused":
@@ -292,12 +369,12 @@ export class LabPlayer {
           this.stepOn();
           return;
         }
-        if (this.phase.value !== "ended" && this.phase.value !== "connecting") this.phase.value = "paused";
+        if (this.phase.value !== "ended") this.phase.value = "paused";
         this.redraw();
-        return;
+        return this.settleArrival(message);
       case "playing":
         // A "paused" that was sent before the request to play has arrived first.
-        if (this.phase.value === "paused" && !this.isStepping_) this.phase.value = "playing";
+        if (this.phase.value === "paused" && this.isLastRequestPlay_) this.phase.value = "playing";
         this.realSpeed.value = message.real_speed;
         return;
       case "ended":
@@ -307,7 +384,7 @@ export class LabPlayer {
         this.phase.value = "ended";
         this.onEnded(message);
         this.redraw();
-        return;
+        return this.settleArrival(message);
       case "heartbeat":
         return;
       case "closed":
@@ -316,8 +393,18 @@ export class LabPlayer {
       case "error":
         this.problem.value = message.problem;
         if (this.phase.value === "connecting") this.phase.value = "idle";
-        return;
+        return this.settle(null);
     }
+  }
+
+  private keep(frame: Frame): void {
+    const { store } = this;
+    const behind = store.frameCount - 1 - store.cursor;
+    // The store already has the messages and notes that the replay of a rewind repeats.
+    store.apply(this.isRewinding_ ? { ...frame, sent: [], notes: [], notes_left_out: 0 } : frame);
+    this.isRewinding_ = false;
+    // A frame that was on its way when the reader went back does not replace the shown one.
+    if (behind > 0) store.moveTo(Math.max(0, store.frameCount - 2 - behind));
   }
 
   private redraw(): void {

@@ -131,7 +131,7 @@ export type LabMessage =
   | Started
   | Frame
   | Ended
-  | { type: "acted"; link: string }
+  | { type: "acted"; link: string; at_ms: number }
   | { type: "paused" }
   | { type: "playing"; real_speed: number }
   | { type: "error"; problem: string }
@@ -152,7 +152,7 @@ export type LabRequest =
   | { type: "play"; speed: number }
   | { type: "pause" }
   | { type: "step" }
-  | ({ type: "act" } & Action)
+  | ({ type: "act"; at_ms?: number; dry_run?: boolean } & Action)
   | { type: "seek"; at_ms: number };
 
 type Json = Record<string, unknown>;
@@ -236,7 +236,11 @@ export function readMessage(text: string): LabMessage | null {
       };
     case "ended":
       return { type, ...fields(value, { at_ms: 0, trace_hash: "", link: "" }), summary: objectOf(value.summary) };
-    case "acted": return { type, ...fields(value, { link: "" }) };
+    case "acted": {
+      const { link, action } = fields(value, { link: "", action: "" });
+      const at_ms = Number.parseInt(action, 10);
+      return Number.isNaN(at_ms) ? null : { type, link, at_ms };
+    }
     case "playing": return { type, ...fields(value, { real_speed: 1 }) };
     case "error": return { type, problem: problemText(objectOf(value.problem)) };
     case "closed": return { type, ...fields(value, { reason: "" }) };

@@ -80,6 +80,32 @@ describe("moving through the kept frames", () => {
   });
 });
 
+describe("continuing from an earlier frame", () => {
+  const killed = { at_ms: 200, kind: "killed", member: 0 };
+
+  function rewound(): RunStore {
+    const store = storeOf(2);
+    store.apply(frame(1, [[0, 3]], { notes: [killed] }));
+    store.apply(frame(2, [[2, 1]], { notes: [{ at_ms: 300, kind: "learned", member: 2, from: 1 }], notes_left_out: 4 }));
+    store.moveTo(0);
+    store.dropAfterShown();
+    return store;
+  }
+
+  test("nothing of the later frames stays", () => {
+    const store = rewound();
+    expect(store).toMatchObject({ frameCount: 1, memberCount: 2, notes: [killed], notesLeftOut: 0 });
+    expect(store.samples.map((sample) => sample.at_ms)).toEqual([200]);
+    expect(store.parents[2]).toBe(-1);
+  });
+
+  test("a note of the shown millisecond is kept once", () => {
+    const store = rewound();
+    store.apply(frame(2, [], { notes: [{ ...killed }, { ...killed, member: 1 }] }));
+    expect(store.notes.map((note) => note.member)).toEqual([0, 1]);
+  });
+});
+
 describe("limits", () => {
   test("one frame more than the limit drops the oldest", () => {
     const store = storeOf(1);

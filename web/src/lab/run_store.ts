@@ -20,6 +20,8 @@ interface KeptFrame {
   /** [member, state before the frame]. */
   statesBefore: [number, number][];
   valuesBefore: [number, number][];
+  membersBefore: number;
+  membersAfter: number;
 }
 
 export interface PointSample {
@@ -53,6 +55,12 @@ export class RunStore {
   private cursor_ = -1;
   private sampleEvery_ = 1;
   private samplesSeen_ = 0;
+  /** The notes of the millisecond to which the run went back. The daemon may send them again. */
+  private notesOfRewind_ = new Set<string>();
+
+  clear(): void {
+    Object.assign(this, new RunStore());
+  }
 
   /** With the same `started` as before, the same run continues from another moment. */
   begin(started: Started): void {
@@ -82,6 +90,11 @@ export class RunStore {
     return this.cursor_ === this.frames_.length - 1;
   }
 
+  /** The moment of the last frame. */
+  get latestMs(): number {
+    return this.frames_.at(-1)?.frame.at_ms ?? 0;
+  }
+
   /** The shown frame; null before the first. */
   get shown(): Frame | null {
     return this.frames_[this.cursor_]?.frame ?? null;
@@ -93,12 +106,14 @@ export class RunStore {
 
   apply(frame: Frame): void {
     this.moveTo(this.frames_.length - 1);
+    const membersBefore = this.memberCount;
     const changed = frame.changed.filter(([member, state]) => this.admit(member) && state >= 0 && state < kMemberStates);
     const values = frame.values.filter(([member]) => this.admit(member));
     const kept: KeptFrame = {
       frame: { ...frame, changed, values },
       statesBefore: changed.map(([member]) => [member, this.states_[member] ?? 0]),
       valuesBefore: values.map(([member]) => [member, this.values_[member] ?? 0]),
+      membersBefore, membersAfter: this.memberCount,
     };
     this.frames_.push(kept);
     this.changesKept_ += changesOf(kept);
@@ -114,6 +129,24 @@ export class RunStore {
     const target = Math.max(-1, Math.min(index, this.frames_.length - 1));
     while (this.cursor_ > target) this.undo();
     while (this.cursor_ < target) this.redo();
+  }
+
+  /** Makes the shown frame the last one, so that the run can continue from it. */
+  dropAfterShown(): void {
+    const dropped = this.frames_.splice(this.cursor_ + 1);
+    const notes = new Set(dropped.flatMap((kept) => kept.frame.notes));
+    for (const kept of dropped) {
+      this.changesKept_ -= changesOf(kept);
+      this.notesLeftOut -= kept.frame.notes_left_out;
+    }
+    for (const { kind, member = -1, from } of notes) {
+      if (kind === "learned" && this.parents[member] === from) this.parents[member] = -1;
+    }
+    this.ended = null;
+    this.samples = this.samples.filter((sample) => sample.at_ms <= this.latestMs);
+    this.notes = this.notes.filter((note) => !notes.has(note));
+    const latest = this.notes.filter((note) => note.at_ms === this.latestMs);
+    this.notesOfRewind_ = new Set(latest.map((note) => JSON.stringify(note)));
   }
 
   /** The last frame that is not later than this moment; -1 if none. */
@@ -139,14 +172,16 @@ export class RunStore {
     const kept = this.frames_[this.cursor_];
     for (const [member, state] of kept?.statesBefore ?? []) this.states_[member] = state;
     for (const [member, value] of kept?.valuesBefore ?? []) this.values_[member] = value;
+    this.memberCount = kept?.membersBefore ?? this.memberCount;
     this.cursor_ -= 1;
   }
 
   private redo(): void {
     this.cursor_ += 1;
-    const frame = this.frames_[this.cursor_]?.frame;
-    for (const [member, state] of frame?.changed ?? []) this.states_[member] = state;
-    for (const [member, value] of frame?.values ?? []) this.values_[member] = value;
+    const kept = this.frames_[this.cursor_];
+    for (const [member, state] of kept?.frame.changed ?? []) this.states_[member] = state;
+    for (const [member, value] of kept?.frame.values ?? []) this.values_[member] = value;
+    this.memberCount = kept?.membersAfter ?? this.memberCount;
   }
 
   private rangeOf({ values }: Frame): { least: number; most: number } | null {
@@ -182,6 +217,7 @@ export class RunStore {
   private keepNotes(frame: Frame): void {
     this.notesLeftOut += frame.notes_left_out;
     for (const note of frame.notes) {
+      if (this.notesOfRewind_.size > 0 && this.notesOfRewind_.delete(JSON.stringify(note))) continue;
       this.notes.push(note);
       this.rememberParent(note);
     }

@@ -41,11 +41,8 @@ function Timeline({ bench, player }: { bench: Bench; player: LabPlayer }) {
       <span class="visually-hidden">Moment of the run</span>
       <input
         type="range" min={0} max={last} step={1} value={Math.max(0, store.cursor)}
-        disabled={store.frameCount < 2} aria-valuetext={timeWords(player)}
-        onInput={(event) => {
-          const frame = store.frameAt(Number(event.currentTarget.value));
-          if (frame !== null) bench.each((each) => each.showAt(frame.at_ms));
-        }}
+        disabled={store.frameCount < 2 || player.phase.value === "seeking"} aria-valuetext={timeWords(player)}
+        onInput={(event) => bench.controls.show(Number(event.currentTarget.value))}
       />
     </label>
   );
@@ -71,27 +68,28 @@ function SpeedSlider({ bench, player }: { bench: Bench; player: LabPlayer }) {
 }
 
 export function Transport({ bench }: { bench: Bench }) {
-  const player = bench.first;
+  const { controls, players: { value: players } } = bench;
+  for (const each of players) void each.drawn.value;
+  const player = controls.leader;
   if (player === undefined) return null;
-  void player.drawn.value;
-  const phase = player.phase.value;
-  const isOver = bench.players.value.every((each) => each.phase.value === "ended");
+  const isOver = players.every((each) => each.phase.value === "ended" && each.store.isAtEnd);
+  const isReady = players.every((each) => each.hasRun && each.phase.value !== "connecting");
   return (
     <div class="lab-transport card" role="group" aria-label="Controls of the run">
       <div class="row">
         <button type="button" onClick={() => bench.startAgain()} title="Start the same run again">
           ⟲ Start again
         </button>
-        <button type="button" onClick={() => bench.each((each) => each.seek(0))} disabled={player.store.frameCount === 0}
+        <button type="button" onClick={() => controls.showBeginning()} disabled={player.store.frameCount === 0}
           aria-label="To the beginning" title="To the beginning of this run">|◂</button>
-        <button type="button" onClick={() => bench.each((each) => each.stepBack())} disabled={player.store.cursor <= 0}
+        <button type="button" onClick={() => controls.stepBack()} disabled={player.store.cursor <= 0}
           title="One frame back">◂ Back</button>
-        <button type="button" class="primary lab-play" onClick={() => bench.toggle()}
-          disabled={phase === "lost" || phase === "connecting" || isOver}>
-          {bench.isPlaying ? "❚❚ Pause" : "▶ Play"}
+        <button type="button" class="primary lab-play" onClick={() => controls.toggle()}
+          disabled={!isReady || isOver}>
+          {controls.isPlaying ? "❚❚ Pause" : "▶ Play"}
         </button>
-        <button type="button" onClick={() => bench.each((each) => each.step())}
-          disabled={(isOver && player.store.isAtEnd) || phase === "connecting"}
+        <button type="button" onClick={() => controls.step()}
+          disabled={isOver || (!isReady && player.store.isAtEnd)}
           title="One interval forward">Step ▸</button>
         <SpeedSlider bench={bench} player={player} />
       </div>
@@ -100,11 +98,14 @@ export function Transport({ bench }: { bench: Bench }) {
         {/* A screen reader hears the phase. It would read the clock without end. */}
         <span class="lab-moment">{timeWords(player)} · <span role="status">{phaseWords(player)}</span></span>
       </div>
-      {bench.players.value.map((each, index) => (
-        <p key={index} class="problem" role="alert">{each.problem.value}</p>
+      {players.map(({ problem }, index) => (
+        <p key={index} class="problem" role="alert">
+          {problem.value !== "" && players.length > 1 ? `${bench.runName(index)}: ${problem.value}` : problem.value}
+        </p>
       ))}
+      {controls.problem.value !== "" && <p class="problem" role="alert">{controls.problem.value}</p>}
       {/* A link that was refused has no run, and its wrong part may be in no field of the form. */}
-      {player.problem.value !== "" && player.phase.value === "idle" && (
+      {players.some((each) => each.problem.value !== "" && each.phase.value === "idle") && (
         <p><button type="button" onClick={() => bench.setExperiment(bench.experimentName)}>Begin with a valid run</button></p>
       )}
     </div>
