@@ -4,6 +4,7 @@
 import { readFileSync } from "node:fs";
 import type { Download, Page } from "playwright-core";
 import { afterEach, describe, expect, test } from "vitest";
+import { channels, kLightPalette } from "../src/lab/palette.ts";
 import { kTableOne } from "../src/lab/theory.ts";
 import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
@@ -332,6 +333,32 @@ describe("two runs beside each other", () => {
     const hashes = await page.locator(".lab-hash").allTextContents();
     expect(hashes[0]).toBe(hashes[1]);
   });
+});
+
+test("in a partition, the log has one start of the rumor, and the picture marks the side that has it", async () => {
+  const page = await lab("experiment=group&members=12&duration_ms=11000&actions=4000:partition:0-3;10000:rumor:0");
+  await playToEnd(page);
+  const notes = (await page.locator(".lab-notes li").allTextContents()).filter((note) => note.includes("rumor"));
+  expect(notes.map((note) => note.replace(/.* s: /, "")).sort()).toEqual(
+    ["member 0 starts a rumor", ...[1, 2, 3].map((member) => `member ${member} receives the rumor`)]);
+  expect(await page.locator(".lab-legend").textContent()).toContain("has the newest rumor 4");
+  const rings = (await save(page, "Picture (SVG)")).toString().split(`stroke="${kLightPalette.informed}"`).length - 1;
+  expect(rings).toBe(4);
+  const hasRingColour = await page.locator(".lab-canvas").evaluate((canvas: HTMLCanvasElement, colour) => {
+    const { data } = canvas.getContext("2d")!.getImageData(0, 0, canvas.width, canvas.height);
+    return data.some((_, at) => at % 4 === 0 && colour.every((channel, index) => data[at + index] === channel));
+  }, channels(kLightPalette.informed));
+  expect(hasRingColour).toBe(true);
+  await picture(page, "lab-partition");
+});
+
+test("members that are declared dead without a suspicion are not called suspects", async () => {
+  const page = await lab("experiment=detection&members=12&detector=rings&duration_ms=19000&actions=4000:partition:0-3");
+  await playToEnd(page);
+  expect(await page.getByRole("region", { name: "Summary" }).textContent()).toContain("Suspicions0");
+  const legend = await page.locator(".lab-legend").textContent();
+  expect(legend).toContain("dead to some 12");
+  expect(legend).not.toContain("suspect");
 });
 
 test("the measured residue of the chart is that of table 1 for k = 1 to 5", async () => {

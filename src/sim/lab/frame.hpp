@@ -17,9 +17,10 @@ enum class State : std::uint8_t {
     spreading = 1,  ///< Knows the rumor and spreads it.
     removed = 2,    ///< Knows the rumor and has lost interest. Without rumors: runs normally.
     down = 3,
-    suspected = 4,      ///< By some member, while it runs.
+    suspected = 4,      ///< By some member.
     believed_dead = 5,  ///< By all running members that know it.
     joining = 6,        ///< Does not know all others yet, or is not known to all.
+    dead_to_some = 7,   ///< No member suspects it. Some believe it dead, others alive.
 };
 
 /// The purpose of a datagram. Pages get the numbers.

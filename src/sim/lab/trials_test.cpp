@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "sim/lab/run.hpp"
 #include "sim/lab/theory.hpp"
@@ -158,9 +159,27 @@ TEST(LabTrials, the_sides_of_a_partition_hold_each_other_for_dead_until_it_heals
         "experiment=group&members=12&duration_ms=60000"
         "&actions=5000:partition:0-3;20000:heal");
     run->run_until(Moment(19s));
-    EXPECT_EQ(state_of(*run, 0), State::suspected) << "its own side knows better";
+    EXPECT_EQ(state_of(*run, 0), State::dead_to_some) << "its own side knows better";
     run->run_until(Moment(1h));
     EXPECT_EQ(state_of(*run, 0), State::removed);
+}
+
+TEST(LabTrials, the_values_show_which_side_of_a_partition_has_the_event) {
+    const auto run = run_of("experiment=group&members=12&actions=4000:partition:0-3;7000:rumor:0");
+    run->run_until(Moment(11s));
+    std::vector<HostIndex> informed;
+    for (const auto& [member, value] : run->take_frame().values) {
+        if (value == 1) informed.push_back(member);
+    }
+    EXPECT_EQ(informed, (std::vector<HostIndex>{0, 1, 2, 3}));
+}
+
+TEST(LabTrials, no_member_is_shown_as_a_suspect_without_a_suspicion) {
+    const auto run =
+        run_of("experiment=detection&members=12&detector=rings&actions=4000:partition:0-3");
+    run->run_until(Moment(19s));
+    ASSERT_EQ(value_of(run->points(), "suspicions"), 0);
+    EXPECT_EQ(state_of(*run, 0), State::dead_to_some);
 }
 
 TEST(LabTrials, an_event_reaches_the_group) {

@@ -265,7 +265,8 @@ State WorldTrial::state_of(HostIndex host) const {
     const Reputation& reputation = reputations_[host];
     const bool is_up = world_.is_up(host);
     if (reputation.is_dead_to_all()) return State::believed_dead;
-    if (reputation.suspected_by + reputation.dead_to > 0) return State::suspected;
+    if (reputation.suspected_by > 0) return State::suspected;
+    if (reputation.dead_to > 0) return State::dead_to_some;
     if (!is_up || (shop_ && shop_->has_crashed(host))) return State::down;
     if (!reputation.is_integrated) return State::joining;
     return newest_ && !has_newest_[host] ? State::unaware : State::removed;
@@ -279,6 +280,7 @@ void WorldTrial::look() {
             reputation.is_integrated = world_.membership(host).peer_count() + 1 >= up_;
         }
         film_.set_state(host, state_of(host));
+        film_.set_value(host, has_newest_[host] ? 1 : 0);
     }
 }
 

@@ -18,6 +18,9 @@ namespace grapevine::sim::lab {
 /// power; a restarted member has its disk. kWorldNewcomersMax members can be added. Datagrams are
 /// sealed, so all of them look alike. The run ends only with its duration.
 ///
+/// The value of a member is 1 if it has the newest event, else 0. Its state cannot show that during
+/// a partition, when each member is dead to the other side.
+///
 /// The experiments story and service have few members, and also tell what each datagram says
 /// (`Wiretap`) and what each member lists: members, or the instances of a service (`Shop`).
 class WorldTrial final : public Trial {

@@ -61,7 +61,7 @@ export function animationIndexes(count: number): number[] {
 
 /** All colours of a picture, and steps between them and the background for smooth edges. */
 export function gifPalette(palette: Palette): [number, number, number][] {
-  const own = [palette.ink, palette.grid, palette.selection, ...palette.states, ...palette.packets];
+  const own = [palette.ink, palette.grid, palette.selection, palette.informed, ...palette.states, ...palette.packets];
   for (let step = 0; step <= 20; step += 1) own.push(scaleColour(palette.scale, step / 20));
   const paper = channels(palette.paper);
   const colours = [...new Set(own)].flatMap((colour) => [1, 0.75, 0.5, 0.25].map((share) =>

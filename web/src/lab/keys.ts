@@ -2,14 +2,17 @@
 
 import { kArrowKeys, nextInDirection, type Places } from "../drawing/places";
 import { kClogMs, type Bench, type Tool } from "./bench";
-import { stateTitle } from "./palette";
+import { kInformedTitle, stateTitle } from "./palette";
 import type { LabPlayer } from "./player";
+import { informedMembers } from "./scene";
 
 const kKeysOfTools: Record<string, Tool> = { r: "rumor", k: "kill", b: "restart", c: "clog" };
 
 export function memberWords(bench: Bench, player: LabPlayer, member: number): string {
   const state = player.store.states[member];
-  return state === undefined ? "" : `Member ${member}: ${stateTitle(state, bench.experimentName)}`;
+  if (state === undefined) return "";
+  const informed = informedMembers(player).includes(member) ? `; ${kInformedTitle}` : "";
+  return `Member ${member}: ${stateTitle(state, bench.experimentName)}${informed}`;
 }
 
 /** The first press chooses where the clogged link begins, the second where it ends. */

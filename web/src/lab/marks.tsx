@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 
-export type Shape = "ring" | "disc" | "halo" | "cross" | "triangle" | "square" | "diamond";
+export type Shape = "ring" | "disc" | "halo" | "cross" | "triangle" | "square" | "diamond" | "box" | "hoop";
 
 function circle(r: number): string {
   return `M${-r} 0A${r} ${r} 0 1 0 ${r} 0A${r} ${r} 0 1 0 ${-r} 0Z`;
@@ -14,17 +14,19 @@ const kHalo = 1.55;
 /** SVG paths around 0 with radius 1: filled areas, and lines. */
 const kPaths: Record<Shape, { area?: string; line?: string }> = {
   ring: { line: circle(0.85) },
+  hoop: { line: circle(0.9) },
   disc: { area: circle(1) },
   halo: { area: circle(1), line: circle(kHalo) },
   cross: { line: "M-1 -1L1 1M1 -1L-1 1" },
   triangle: { area: "M0 -1.3L1.2 0.9H-1.2Z" },
   square: { area: "M-1 -1H1V1H-1Z" },
   diamond: { line: "M0 -1.2L1.2 0L0 1.2L-1.2 0Z" },
+  box: { line: "M-0.85 -0.85H0.85V0.85H-0.85Z" },
 };
 
 /** The width of lines in radii of the mark; at least 1 pixel. */
 function lineWidth(shape: Shape, radius: number): number {
-  return Math.max(shape === "halo" ? 0.25 : 0.4, 1 / radius);
+  return Math.max(shape === "halo" || shape === "hoop" ? 0.25 : 0.4, 1 / radius);
 }
 
 export function markNode(shape: Shape, colour: string, x: number, y: number, radius: number): VNode {

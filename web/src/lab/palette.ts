@@ -8,6 +8,8 @@ import { MemberState, PacketKind } from "./protocol";
 
 export interface Palette extends PlotColours {
   selection: string;
+  /** The ring around a member that has the newest rumor. */
+  informed: string;
   states: readonly string[];
   packets: readonly string[];
   /** Least, middle and greatest value. */
@@ -27,7 +29,8 @@ export const kLightPalette: Palette = {
   faint: "#5d6875",
   grid: "#dfe4ea",
   selection: "#111111",
-  states: ["#8a94a0", kOrange, kBlue, "#3a4350", "#b8860b", kVermilion, kPurple],
+  informed: kGreen,
+  states: ["#8a94a0", kOrange, kBlue, "#3a4350", "#b8860b", kVermilion, kPurple, kVermilion],
   packets: [kOrange, kSky, kBlue, "#8a94a0", kGreen, kVermilion],
   series: [kBlue, kVermilion, kGreen, kPurple],
   theory: "#9aa4af",
@@ -40,14 +43,15 @@ const kDarkPalette: Palette = {
   faint: "#9ba6b2",
   grid: "#2a323b",
   selection: "#ffffff",
-  states: ["#76818d", kOrange, kSky, "#c3cad2", "#f0e442", "#ff7a2f", kPurple],
+  informed: "#2fd0a2",
+  states: ["#76818d", kOrange, kSky, "#c3cad2", "#f0e442", "#ff7a2f", kPurple, "#ff7a2f"],
   packets: [kOrange, kSky, "#7fc4ff", "#76818d", "#2fd0a2", "#ff7a2f"],
   series: [kSky, "#ff7a2f", "#2fd0a2", kPurple],
   theory: "#6d7884",
   scale: [kSky, "#59636e", "#ff7a2f"],
 };
 
-export const kStateShapes: readonly Shape[] = ["ring", "halo", "disc", "cross", "triangle", "square", "diamond"];
+export const kStateShapes: readonly Shape[] = ["ring", "halo", "disc", "cross", "triangle", "square", "diamond", "box"];
 
 /** Two states have another meaning in each experiment. */
 const kWellTitles: Record<string, readonly [string, string]> = {
@@ -58,6 +62,8 @@ const kWellTitles: Record<string, readonly [string, string]> = {
   detection: ["alive", "alive"],
 };
 
+export const kInformedTitle = "has the newest rumor";
+
 export function stateTitle(state: number, experiment: string): string {
   const [known, unknown] = kWellTitles[experiment] ?? ["alive", "not started"];
   const titles: Record<number, string> = {
@@ -65,7 +71,8 @@ export function stateTitle(state: number, experiment: string): string {
     [MemberState.spreading]: "sends the rumor",
     [MemberState.removed]: known,
     [MemberState.down]: "down",
-    [MemberState.suspected]: experiment === "group" ? "suspect, or dead to some" : "suspect",
+    [MemberState.suspected]: "suspect",
+    [MemberState.deadToSome]: "dead to some",
     [MemberState.dead]: "dead to all",
     [MemberState.joining]: "joining",
   };

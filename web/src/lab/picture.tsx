@@ -13,6 +13,8 @@ const kShades = 40;
 const kPacketsMax = 1_500;
 /** The largest half side of a packet in pixels: smaller than any member. */
 const kPacketMost = 3.5;
+/** The ring of an informed member, in radii of its mark. It clears the corners of a square. */
+const kInformedRadii = 2.1;
 /** How long a packet is visible, in real milliseconds. */
 export const kFlightMs = 260;
 
@@ -43,6 +45,8 @@ export interface Scene {
   line: readonly [number, number, number, number] | null;
   /** Members that are cut off from the others. */
   isCutOff: ReadonlySet<number>;
+  /** Members that get a ring, because they have the newest rumor. */
+  informed: readonly number[];
   palette: Palette;
 }
 
@@ -87,6 +91,8 @@ export function drawPicture(context: CanvasRenderingContext2D, size: number, sce
   context.fillRect(0, 0, size, size);
   const drawCutOff = markDrawer(context, "disc", palette.grid, radius * 2.2);
   for (const member of scene.isCutOff) drawCutOff((x[member] ?? 0) * size, (y[member] ?? 0) * size);
+  const drawInformed = markDrawer(context, "hoop", palette.informed, radius * kInformedRadii);
+  for (const member of scene.informed) drawInformed((x[member] ?? 0) * size, (y[member] ?? 0) * size);
   const drawers: (MarkDrawer | undefined)[] = [];
   for (let member = 0; member < scene.states.length; member += 1) {
     const draw = drawers[lookOf(scene, member)] ??= markDrawer(context, ...markOf(scene, member), radius);
@@ -139,6 +145,7 @@ export function pictureSvg(scene: Scene, size: number, title: string): string {
       <title>{title}</title>
       <rect width={size} height={size} fill={palette.paper} />
       {[...scene.isCutOff].sort((a, b) => a - b).map((member) => mark(member, ["disc", palette.grid], scene.radius * 2.2))}
+      {scene.informed.map((member) => mark(member, ["hoop", palette.informed], scene.radius * kInformedRadii))}
       {Array.from(scene.states, (_, member) => mark(member, markOf(scene, member), scene.radius))}
     </svg>,
   );

@@ -12,9 +12,10 @@ export const MemberState = {
   suspected: 4,
   dead: 5,
   joining: 6,
+  deadToSome: 7,
 } as const;
 
-export const kMemberStates = 7;
+export const kMemberStates = 8;
 
 /** Kinds of packets, as in a frame's `sent`. */
 export const PacketKind = {
@@ -77,6 +78,8 @@ export interface Note {
   member?: number;
   from?: number;
   by?: number;
+  /** The distance from the member that started the rumor. */
+  hops?: number;
   after_ms?: number;
 }
 

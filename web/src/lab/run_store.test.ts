@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { kChangesKept, kFramesKept, kMembersMax, kNotesKept, kPointsKept, RunStore } from "./run_store";
-import type { Frame, Started } from "./protocol";
+import { kMemberStates, type Frame, type Started } from "./protocol";
 
 function started(members: number): Started {
   return {
@@ -145,7 +145,7 @@ describe("limits", () => {
 
   test("a member above the limit, or an unknown state, changes nothing", () => {
     const store = storeOf(2);
-    store.apply(frame(1, [[kMembersMax, 1], [-1, 1], [0.5, 1], [1, 7]]));
+    store.apply(frame(1, [[kMembersMax, 1], [-1, 1], [0.5, 1], [1, kMemberStates]]));
     expect([...store.states]).toEqual([0, 0]);
   });
 

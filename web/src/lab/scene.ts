@@ -14,6 +14,12 @@ export function valueScale({ link, store: { valueRange } }: LabPlayer): ValueSca
   return experiment === "sync" ? { ...valueRange, least: 0 } : valueRange;
 }
 
+/** The members that have the newest rumor, in the experiment whose states show failures instead. */
+export function informedMembers({ store }: LabPlayer): number[] {
+  if (store.started?.settings["experiment"] !== "group") return [];
+  return [...store.values.keys()].filter((member) => store.values[member] === 1);
+}
+
 export class SceneMaker {
   private places_: Places = { x: new Float32Array(0), y: new Float32Array(0) };
   private placesFor_ = "";
@@ -41,7 +47,7 @@ export class SceneMaker {
     return {
       places: this.places(layout), states: store.states, values: scale === null ? null : store.values,
       scale: scale ?? { least: 0, most: 0 }, packets, radius: markRadius(store.memberCount, layout), selected, line,
-      isCutOff: this.cutOff(), palette,
+      isCutOff: this.cutOff(), informed: informedMembers(this.player), palette,
     };
   }
 

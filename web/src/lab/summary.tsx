@@ -4,11 +4,11 @@ import { shortNumber } from "../charts/scale";
 import { themeVersion } from "../common/theme";
 import type { Bench } from "./bench";
 import { markNode, type Shape } from "./marks";
-import { kStateShapes, packetTitle, pagePalette, scaleColour, stateTitle, type Palette } from "./palette";
+import { kInformedTitle, kStateShapes, packetTitle, pagePalette, scaleColour, stateTitle, type Palette } from "./palette";
 import type { ValueScale } from "./picture";
 import type { LabPlayer } from "./player";
 import { MemberState, PacketKind, type Note } from "./protocol";
-import { valueScale } from "./scene";
+import { informedMembers, valueScale } from "./scene";
 
 /** Other names are shown without change. */
 const kSummaryTitles: Record<string, string> = {
@@ -67,6 +67,7 @@ export function Legend({ bench, player }: { bench: Bench; player: LabPlayer }) {
   // If colours show numbers, only these two states have their own mark.
   const isShaped = (state: number) =>
     valueScale(player) === null || state === MemberState.down || state === MemberState.joining;
+  const informed = informedMembers(player).length;
   const sent = new Set(player.store.shown?.sent.map((each) => each[2]) ?? []);
   return (
     <ul class="lab-legend" aria-label="The marks and their numbers">
@@ -79,6 +80,7 @@ export function Legend({ bench, player }: { bench: Bench; player: LabPlayer }) {
           </li>
         ),
       )}
+      {informed > 0 && <li><Mark shape="hoop" colour={palette.informed} />{kInformedTitle} <b class="number">{informed}</b></li>}
       {[...sent].sort().map((kind) => (
         <li key={`sent${kind}`} class="quiet">
           <Mark shape={kind === PacketKind.lost ? "cross" : "square"} colour={palette.packets[kind] ?? palette.ink} />
@@ -99,8 +101,8 @@ const kNoteWords: Record<string, (note: Note) => string> = {
   dead: (note) => `member ${note.by} is the first to declare member ${note.member} dead, ${note.after_ms} ms after its death`,
   dead_to_all: (note) => `member ${note.member} is dead to all members, ${note.after_ms} ms after its death`,
   false_death: (note) => `member ${note.by} declares member ${note.member} dead, but it is alive`,
-  learned: (note) => (note.from === undefined ? `member ${note.member} starts a rumor`
-    : `member ${note.member} receives the rumor from member ${note.from}`),
+  learned: (note) => (note.hops === 0 ? `member ${note.member} starts a rumor`
+    : `member ${note.member} receives the rumor${note.from === undefined ? "" : ` from member ${note.from}`}`),
   refused: (note) => `member ${note.member} cannot start a rumor now`,
 };
 
