@@ -319,6 +319,26 @@ describe("two runs beside each other", () => {
     expect(await address(page)).toContain("actions=0:kill:3&");
   });
 
+  test("each chart of two detectors names both runs, and its texts do not overlap", async () => {
+    const page = await lab("experiment=detection&members=16&duration_ms=20000&actions=3000:kill:1;8000:partition:2-5;14000:heal" +
+      "&compare=detector:heartbeat");
+    await playBothToEnd(page);
+    await picture(page, "lab-detectors");
+    const charts = await page.locator(".plot").all();
+    expect(charts.length).toBe(3);
+    for (const chart of charts) {
+      expect.soft(await chart.textContent()).toMatch(/first run.*second run/);
+      expect.soft(await chart.evaluate((svg) => {
+        const whole = svg.getBoundingClientRect();
+        const texts = [...svg.querySelectorAll("text")].map((each) => ({ words: each.textContent, box: each.getBoundingClientRect() }));
+        const overlap = (a: DOMRect, b: DOMRect) =>
+          a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+        return texts.filter(({ box }) => box.right > whole.right || box.bottom > whole.bottom ||
+          texts.some((other) => overlap(box, other.box))).map(({ words }) => words);
+      })).toEqual([]);
+    }
+  });
+
   test("the link has the second run as soon as it is chosen", async () => {
     const page = await lab(kRumor);
     await unfold(page, "Settings");

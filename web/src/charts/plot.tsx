@@ -15,6 +15,8 @@ export interface Curve {
   colour: number;
   /** Dots instead of a line, for single measurements. */
   isDots?: boolean;
+  /** A dotted line, for the second curve of one colour. */
+  isDotted?: boolean;
 }
 
 export interface PlotModel {
@@ -22,8 +24,10 @@ export interface PlotModel {
   xTitle: string;
   yTitle: string;
   curves: readonly Curve[];
-  /** Bars of a histogram: [from, to, height]. */
-  bars?: readonly (readonly [number, number, number])[];
+  /** A histogram in the first colour. Each bar is [from, to, height]. */
+  histogram?: { name: string; bars: readonly (readonly [number, number, number])[] };
+  /** The vertical axis shows only whole numbers. */
+  isCount?: boolean | undefined;
   isLog?: boolean | undefined;
   yMost?: number | undefined;
   /** Ends of the horizontal axis; without them, the curves decide. */
@@ -46,9 +50,11 @@ const kLeft = 48;
 const kRight = 10;
 const kTop = 26;
 const kBottom = 34;
-/** The mean width of a letter, and the distance between two names of the legend. */
-const kLetterWidth = 5.6;
+/** The mean width of a letter in a wide font, and the distance between two names of the legend. */
+const kLetterWidth = 6.4;
 const kLegendGap = 12;
+/** Each row of the legend after the first makes the chart higher by this. */
+const kLegendRowHeight = 14;
 const kFont = "system-ui, sans-serif";
 
 interface Frame {
@@ -59,7 +65,7 @@ interface Frame {
 
 function frameOf(model: PlotModel): Frame {
   const points = model.curves.flatMap((curve) => curve.points);
-  const bars = model.bars ?? [];
+  const bars = model.histogram?.bars ?? [];
   const x = axisFor([...points.map((point) => point[0]), ...bars.flatMap((bar) => [bar[0], bar[1]])], false);
   const y = axisFor([...points.map((point) => point[1]), ...bars.map((bar) => bar[2])], model.isLog ?? false);
   if (model.xRange !== undefined) x.domain(model.xRange);
@@ -87,6 +93,7 @@ function line(x1: number, y1: number, x2: number, y2: number, stroke: string): V
 function axes(model: PlotModel, frame: Frame, colours: PlotColours): VNode[] {
   const nodes: VNode[] = [];
   for (const tick of ticksOf(frame.y)) {
+    if (model.isCount === true && !Number.isInteger(tick)) continue;
     const y = frame.y(tick);
     nodes.push(line(kLeft, y, kWidth - kRight, y, colours.grid));
     nodes.push(text(kLeft - 5, y + 4, "end", colours.faint, shortNumber(tick)));
@@ -121,21 +128,47 @@ function curveNodes(curve: Curve, frame: Frame, colours: PlotColours): VNode[] {
     .map(([x, y], index) => `${index === 0 ? "M" : "L"}${frame.x(x).toFixed(1)} ${frame.y(y).toFixed(1)}`)
     .join("");
   return [<path d={d} fill="none" stroke={stroke} stroke-linejoin="round"
-    {...(isTheory ? { "stroke-width": 2.5, "stroke-dasharray": "5 4" } : { "stroke-width": 2 })} />];
+    {...(isTheory ? { "stroke-width": 2.5, "stroke-dasharray": "5 4" }
+      : curve.isDotted === true ? { "stroke-width": 3, "stroke-dasharray": "2 3" } : { "stroke-width": 2 })} />];
 }
 
-/** Names of the curves below the axis, one after another. */
-function legend(model: PlotModel, colours: PlotColours): VNode[] {
-  if (model.curves.length < 2) return [];
-  let x = kLeft;
-  return model.curves.map((curve) => {
-    const isTheory = curve.kind === "theory";
-    const fill = isTheory ? colours.faint : (colours.series[curve.colour] ?? colours.ink);
-    const words = (isTheory ? "- - " : curve.isDots === true ? "● " : "— ") + curve.name;
-    const node = text(x, kHeight - 5, "start", fill, words, 10.5);
-    x += words.length * kLetterWidth + kLegendGap;
-    return node;
-  });
+interface LegendEntry {
+  words: string;
+  fill: string;
+}
+
+function legendEntry({ kind, name, colour, isDots, isDotted }: Curve, colours: PlotColours): LegendEntry {
+  if (kind === "theory") return { words: `- - ${name}`, fill: colours.faint };
+  const sign = isDots === true ? "●" : isDotted === true ? "···" : "—";
+  return { words: `${sign} ${name}`, fill: colours.series[colour] ?? colours.ink };
+}
+
+/** The names of the bars and curves, if there are several. The first row ends before the title of the axis. */
+function legendRows({ curves, histogram, xTitle }: PlotModel, colours: PlotColours): LegendEntry[][] {
+  const entries = curves.map((curve) => legendEntry(curve, colours));
+  if (histogram !== undefined) entries.unshift({ words: `■ ${histogram.name}`, fill: colours.series[0] ?? colours.ink });
+  if (entries.length < 2) return [];
+  const rows: LegendEntry[][] = [[]];
+  let used = xTitle.length * kLetterWidth;
+  for (const entry of entries) {
+    const width = entry.words.length * kLetterWidth + kLegendGap;
+    if (used + width > kWidth - kLeft - kRight) {
+      rows.push([]);
+      used = 0;
+    }
+    rows.at(-1)?.push(entry);
+    used += width;
+  }
+  return rows;
+}
+
+/** One text, so that its names cannot overlap in any font. */
+function legendRow(entries: readonly LegendEntry[], row: number): VNode {
+  return (
+    <text x={kLeft} y={kHeight - 5 + row * kLegendRowHeight} font-size={10.5} font-family={kFont}>
+      {entries.map(({ words, fill }, index) => <tspan dx={index === 0 ? 0 : kLegendGap} fill={fill}>{words}</tspan>)}
+    </text>
+  );
 }
 
 /** The ends of all curves in words, for screen readers. */
@@ -145,7 +178,7 @@ function plotWords(model: PlotModel): string {
     if (last === undefined) return `${curve.name}: no points yet`;
     return `${curve.name}: ${shortNumber(last[1])} at ${shortNumber(last[0])} ${model.xTitle}`;
   });
-  if (model.bars !== undefined) ends.push(`${model.bars.length} bars`);
+  if (model.histogram !== undefined) ends.push(`${model.histogram.name}: ${model.histogram.bars.length} bars`);
   return `${model.title}. ${ends.join("; ")}`;
 }
 
@@ -154,18 +187,20 @@ export function plotNode(model: PlotModel, colours: PlotColours): VNode {
   const frame = frameOf(model);
   const theories = model.curves.filter((curve) => curve.kind === "theory");
   const measured = model.curves.filter((curve) => curve.kind === "measured");
+  const rows = legendRows(model, colours);
+  const height = kHeight + Math.max(0, rows.length - 1) * kLegendRowHeight;
   return (
-    <svg xmlns="http://www.w3.org/2000/svg" viewBox={`0 0 ${kWidth} ${kHeight}`} class="plot"
+    <svg xmlns="http://www.w3.org/2000/svg" viewBox={`0 0 ${kWidth} ${height}`} class="plot"
       role="img" aria-label={plotWords(model)}>
-      <rect width={kWidth} height={kHeight} fill={colours.paper} />
+      <rect width={kWidth} height={height} fill={colours.paper} />
       {axes(model, frame, colours)}
-      {model.bars?.map(([from, to, height]) => (
-        <rect x={frame.x(from).toFixed(1)} y={frame.y(height).toFixed(1)} fill={colours.series[0] ?? colours.ink}
+      {model.histogram?.bars.map(([from, to, count]) => (
+        <rect x={frame.x(from).toFixed(1)} y={frame.y(count).toFixed(1)} fill={colours.series[0] ?? colours.ink}
           width={Math.max(1, frame.x(to) - frame.x(from) - 1).toFixed(1)}
-          height={(kHeight - kBottom - frame.y(height)).toFixed(1)} />
+          height={(kHeight - kBottom - frame.y(count)).toFixed(1)} />
       ))}
       {[...theories, ...measured].flatMap((curve) => curveNodes(curve, frame, colours))}
-      {legend(model, colours)}
+      {rows.map(legendRow)}
     </svg>
   );
 }

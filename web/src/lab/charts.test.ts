@@ -30,6 +30,12 @@ test("two runs are two curves with two colours", () => {
   expect(model.curves.map((curve) => [curve.name, curve.colour])).toEqual([["first run", 0], ["second run", 1]]);
 });
 
+test("a run keeps its colour in a chart with two curves per run", () => {
+  const players = [0, 1].map(() => new LabPlayer(() => new FakeLabSocket(1)));
+  expect(chartModel("verdicts", players, "detection").curves.map((curve) => [curve.colour, curve.isDotted]))
+    .toEqual([[0, false], [0, true], [1, false], [1, true]]);
+});
+
 test("equal bars count every value once, the largest in the last bar", () => {
   const bars = histogram([0, 1, 50, 99, 100], 10, 100);
   expect(bars.length).toBe(10);

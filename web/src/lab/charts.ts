@@ -13,6 +13,7 @@ interface ChartDescription {
   /** The name of the theory's curve, if it differs from that of the point. */
   theory?: string;
   isLog?: boolean;
+  isCount?: boolean;
   yMost?: number;
 }
 
@@ -29,10 +30,12 @@ const kCharts = {
     theory: "variance", isLog: true,
   },
   verdicts: {
-    title: "Suspicions and false deaths", yTitle: "number",
+    title: "Suspicions and false deaths", yTitle: "number", isCount: true,
     points: { suspicions: "suspicions", false_deaths: "false deaths" },
   },
-  requests: { title: "Requests of the client", yTitle: "number", points: { requests: "all", failed_requests: "failed" } },
+  requests: {
+    title: "Requests of the client", yTitle: "number", isCount: true, points: { requests: "all", failed_requests: "failed" },
+  },
 } satisfies Record<string, ChartDescription>;
 
 export type CurvesName = keyof typeof kCharts;
@@ -95,10 +98,12 @@ export function curvesModel(name: CurvesName, runs: readonly ChartRun[], experim
   const theory = chart.theory ?? points[0]?.[0] ?? "";
   const measured = runs.flatMap((run, index) => points.map(([point, title], part): Curve => ({
     name: [title, run.name].filter((each) => each !== "").join(", ") || "measured",
-    points: pointsOf(run, point, byClock), kind: "measured", colour: part + index * points.length,
+    points: pointsOf(run, point, byClock), kind: "measured",
+    // A run has the same colour in all charts.
+    ...(runs.length > 1 ? { colour: index, isDotted: part > 0 } : { colour: part }),
   })));
   return {
-    title: chart.title, yTitle: chart.yTitle, isLog: chart.isLog, yMost: chart.yMost,
+    title: chart.title, yTitle: chart.yTitle, isLog: chart.isLog, isCount: chart.isCount, yMost: chart.yMost,
     xTitle: byClock ? "seconds" : "rounds",
     curves: [...(runs[0] === undefined || byClock ? [] : theoryOf(runs[0], theory)), ...measured],
   };
@@ -137,13 +142,13 @@ function detectionModel(players: readonly LabPlayer[]): PlotModel {
   const dots = histogram(others, kDetectionBars, most)
     .filter(([, , count]) => count > 0)
     .map(([from, to, count]): [number, number] => [(from + to) / 2, count]);
-  const name = second === undefined ? "dots: first member" : "dots: second run";
+  const [title, barsName, dotsName] = second === undefined
+    ? ["Time until members know a death", "all members", "the first member"]
+    : ["Time until all members know a death", "first run", "second run"];
   return {
-    title: "Time until all members know a death",
-    xTitle: "ms",
-    yTitle: "deaths",
-    curves: [{ name, points: dots, kind: "measured", colour: 1, isDots: true }],
-    bars: histogram(times, kDetectionBars, most),
+    title, xTitle: "ms", yTitle: "deaths", isCount: true,
+    curves: [{ name: dotsName, points: dots, kind: "measured", colour: 1, isDots: true }],
+    histogram: { name: barsName, bars: histogram(times, kDetectionBars, most) },
   };
 }
 
