@@ -400,6 +400,32 @@ test("the measured residue of the chart is that of table 1 for k = 1 to 5", asyn
   await picture(page, "lab-residue");
 });
 
+test("measured residues stay for another k, and go with another algorithm", async () => {
+  const page = await lab("experiment=rumor&members=20");
+  await page.getByRole("button", { name: "Measure k = 1 to 5" }).click();
+  await page.locator('.lab-sweep[data-complete="yes"]').waitFor();
+  await unfold(page, "Settings");
+  await page.getByLabel("k", { exact: true }).fill("3");
+  await page.keyboard.press("Tab");
+  await page.waitForURL(/k=3/);
+  expect(await page.locator(".lab-sweep tbody tr").count()).toBe(5);
+  await page.getByRole("combobox", { name: "Algorithm" }).selectOption("pull");
+  await page.waitForURL(/algorithm=pull/);
+  expect(await page.locator(".lab-sweep :is(tbody tr, circle)").count()).toBe(0);
+});
+
+test("a field shows the setting of the run after each refused value", async () => {
+  const page = await lab(kRumor);
+  await unfold(page, "Settings");
+  const members = page.getByLabel("Members", { exact: true }).and(page.locator("input"));
+  for (const refused of ["1", "0"]) {
+    await members.fill(refused);
+    await page.keyboard.press("Tab");
+    await page.getByText("Members: from 2 to 10000").waitFor();
+    expect(await members.inputValue()).toBe("300");
+  }
+});
+
 test("a run is kept as JSON, CSV, SVG and an animation", async () => {
   const page = await lab(kRumor);
   const hash = await playToEnd(page);

@@ -84,6 +84,7 @@ export class Bench {
     const experiment = experimentOf(this.catalogue, link.settings);
     if (experiment !== undefined) link.settings = { experiment: experiment.name, ...link.settings };
     this.link.value = link;
+    this.problem.value = "";
     this.selected.value = -1;
     this.startAgain();
   }
@@ -103,20 +104,21 @@ export class Bench {
     players[1]?.start(runLink(comparedSettings(link)));
   }
 
-  setSetting(name: string, text: string): void {
+  /** False: the value is refused, and `problem` says why. */
+  setSetting(name: string, text: string): boolean {
     const [experiment, before] = [this.experiment.value, this.link.value.settings];
     let settings = { ...before, [name]: text };
     // The old opening may name a member or a moment that the new run does not have.
     if (experiment !== undefined && hasOnlyOpening(experiment, before)) settings = withOpening(experiment, settings);
-    this.changeLink({ ...this.link.value, settings }, name, text);
+    return this.changeLink({ ...this.link.value, settings }, name, text);
   }
 
   /** A setting of the second run; null: the same as in the first one. */
-  setCompared(name: string, text: string | null): void {
+  setCompared(name: string, text: string | null): boolean {
     const compare = { ...(this.link.value.compare ?? {}) };
     if (text === null) delete compare[name];
     else compare[name] = text;
-    this.changeLink({ ...this.link.value, compare }, name, text);
+    return this.changeLink({ ...this.link.value, compare }, name, text);
   }
 
   setComparing(compare: LinkSettings | null): void {
@@ -129,6 +131,7 @@ export class Bench {
     if (experiment === undefined) return;
     const settings = withOpening(experiment, moveToExperiment(experiment, this.link.value.settings));
     this.link.value = { settings, compare: null };
+    this.problem.value = "";
     this.selected.value = -1;
     this.tool.value = "select";
     // A speed that suits a rumor is too slow for a minute of failure detection.
@@ -171,13 +174,14 @@ export class Bench {
     if (this.restartTimer_ !== undefined) this.startAgain();
   }
 
-  private changeLink(link: LabLink, name: string, text: string | null): void {
+  private changeLink(link: LabLink, name: string, text: string | null): boolean {
     const description = this.experiment.value?.settings.find((setting) => setting.name === name);
     this.problem.value = description === undefined || text === null ? "" : settingProblem(description, text);
-    if (this.problem.value !== "") return;
+    if (this.problem.value !== "") return false;
     this.link.value = link;
     clearTimeout(this.restartTimer_);
     this.restartTimer_ = setTimeout(() => this.startAgain(), kRestartDelayMs);
+    return true;
   }
 
   private newPlayer(index: number): LabPlayer {

@@ -4,6 +4,7 @@ import { FakeLabSocket, kFakeCatalogue } from "./fake_lab";
 import { runToEnd, LabPlayer } from "./player";
 import { RunStore } from "./run_store";
 import { noteWords } from "./summary";
+import { sweepModel } from "./sweep_view";
 
 test("every experiment has charts, also an unknown one", () => {
   for (const { name } of kFakeCatalogue.experiments) expect(chartNamesOf(name).length).toBeGreaterThan(1);
@@ -34,6 +35,11 @@ test("a run keeps its colour in a chart with two curves per run", () => {
   const players = [0, 1].map(() => new LabPlayer(() => new FakeLabSocket(1)));
   expect(chartModel("verdicts", players, "detection").curves.map((curve) => [curve.colour, curve.isDotted]))
     .toEqual([[0, false], [0, true], [1, false], [1, true]]);
+});
+
+test("the residues of push are not called the theory of settings that have none", () => {
+  const nameFor = (expected: [number, number][]) => sweepModel({ points: [], theory: [] }, expected).curves[0]?.name;
+  expect([nameFor([[1, 0.03]]), nameFor([])]).toEqual(["theory", "theory of push"]);
 });
 
 test("equal bars count every value once, the largest in the last bar", () => {

@@ -13,8 +13,9 @@ function hintOf({ about = "", min, max, unit = "" }: SettingDescription): string
   return min === undefined || max === undefined ? about : `${about} From ${min} to ${max} ${unit}`.trim();
 }
 
+/** `onChange` returns whether the value is accepted. */
 function SettingField({ setting, value, onChange }: {
-  setting: SettingDescription; value: SettingValue; onChange: (text: string) => void;
+  setting: SettingDescription; value: SettingValue; onChange: (text: string) => boolean;
 }) {
   const { title: label, choices = [], unit, min, max } = setting;
   const title = hintOf(setting);
@@ -31,7 +32,9 @@ function SettingField({ setting, value, onChange }: {
         <label class="field" title={title}>
           {label}{unit ? ` (${unit})` : ""}
           <input type="number" step={setting.type === "integer" ? 1 : "any"} min={min ?? ""} max={max ?? ""}
-            value={String(value)} onChange={(event) => onChange(event.currentTarget.value)} />
+            value={String(value)} onChange={({ currentTarget: input }) => {
+              if (!onChange(input.value)) input.value = String(value);
+            }} />
         </label>
       );
   }

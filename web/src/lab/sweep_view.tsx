@@ -6,6 +6,7 @@ import { Plot, type PlotModel } from "../charts/plot";
 import { shortNumber } from "../charts/scale";
 import { useAction } from "../common/requests";
 import type { Bench } from "./bench";
+import { settingOf } from "./link";
 import { pagePalette } from "./palette";
 import type { OpenSocket } from "./player";
 import { residueOf, residueOfCopies } from "./theory";
@@ -14,7 +15,8 @@ import { sweepResidue, type Sweep, kSweepSeeds, kSweepValues } from "./sweep";
 /** `expected` is the theory of the run on the page. It is used until the sweep has its own. */
 export function sweepModel(sweep: Sweep, expected: Sweep["theory"]): PlotModel {
   const theory = (sweep.theory.length > 0 ? sweep.theory : expected).filter(([k]) => kSweepValues.includes(k));
-  // Some settings have no theory in the daemon.
+  // Some settings have no theory in the daemon. The curve of push then gives a scale, under its own name.
+  const name = theory.length > 0 ? "theory" : "theory of push";
   const points = theory.length > 0 ? theory : kSweepValues.map((k): [number, number] => [k, residueOf(k)]);
   return {
     title: "Residue: members that the rumor never reaches",
@@ -23,7 +25,7 @@ export function sweepModel(sweep: Sweep, expected: Sweep["theory"]): PlotModel {
     isLog: true,
     xRange: [0, Math.max(...kSweepValues) + 1],
     curves: [
-      { name: "theory", points, kind: "theory", colour: 0 },
+      { name, points, kind: "theory", colour: 0 },
       {
         name: "measured", kind: "measured", colour: 0, isDots: true,
         points: sweep.points.filter((point) => point.runs > 0).map((point) => [point.k, point.residue]),
@@ -51,7 +53,7 @@ function Table({ sweep }: { sweep: Sweep }) {
   );
 }
 
-export function ResidueSweep({ bench, open }: { bench: Bench; open: OpenSocket }) {
+function Measurement({ bench, open }: { bench: Bench; open: OpenSocket }) {
   const [sweep, setSweep] = useState<Sweep>({ points: [], theory: [] });
   const { isRunning, problem, run } = useAction();
   const stopper = useRef<AbortController | null>(null);
@@ -87,4 +89,11 @@ export function ResidueSweep({ bench, open }: { bench: Bench; open: OpenSocket }
       </figcaption>
     </figure>
   );
+}
+
+/** A change of any setting but k stops the measurement and removes its numbers. */
+export function ResidueSweep({ bench, open }: { bench: Bench; open: OpenSocket }) {
+  const values = bench.experiment.value?.settings.filter((setting) => setting.name !== "k")
+    .map((setting) => settingOf(setting, bench.link.value.settings));
+  return <Measurement key={JSON.stringify(values)} bench={bench} open={open} />;
 }
