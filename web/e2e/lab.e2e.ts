@@ -93,10 +93,10 @@ describe("opening", () => {
     await page.getByText(/member 1 .*dead/i).first().waitFor();
   });
 
-  test("the opening follows the number of members", async () => {
+  test("another experiment has its own number of members, and its opening follows that number", async () => {
     const page = await lab("experiment=detection&members=30");
     await page.getByRole("combobox", { name: "Experiment" }).selectOption("group");
-    await page.waitForURL(/partition:0-10;/);
+    await page.waitForURL(/members=50&.*partition:0-16;/);
     await unfold(page, "Settings");
     await page.getByLabel("Members", { exact: true }).and(page.locator("input")).first().fill("6");
     await page.keyboard.press("Tab");
@@ -339,6 +339,26 @@ describe("two runs beside each other", () => {
     }
   });
 
+  test("pull is not compared with pull", async () => {
+    const page = await lab("experiment=rumor&members=20&algorithm=pull");
+    await unfold(page, "Settings");
+    await page.getByLabel("A second run beside it").check();
+    expect(await page.getByText("Second run: ").first().textContent()).toBe("Second run: Algorithm push");
+    await page.getByRole("combobox", { name: "Algorithm" }).first().selectOption("push");
+    await page.waitForURL(/algorithm=push&.*compare=algorithm:pull/);
+  });
+
+  test("their files have different names", async () => {
+    const page = await lab(`${kRumor}&compare=k:4`);
+    await unfold(page, "Share and save");
+    const names: string[] = [];
+    for (const index of [0, 1]) {
+      const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "CSV" }).nth(index).click()]);
+      names.push(download.suggestedFilename());
+    }
+    expect(names).toEqual(["grapevine-rumor-seed7-first-run.csv", "grapevine-rumor-seed7-second-run.csv"]);
+  });
+
   test("the link has the second run as soon as it is chosen", async () => {
     const page = await lab(kRumor);
     await unfold(page, "Settings");
@@ -527,4 +547,31 @@ test("it is used on a small and on a dark screen", async () => {
   await dark.emulateMedia({ colorScheme: "dark" });
   await playToEnd(dark);
   await picture(dark, "lab-dark");
+});
+
+test("on a phone, a finger on the picture cuts with that tool, and otherwise scrolls", async () => {
+  const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${kRumor}`,
+    { viewport: { width: 360, height: 740 }, hasTouch: true, isMobile: true });
+  open.push(seen);
+  const { page } = seen;
+  const input = await page.context().newCDPSession(page);
+  const swipeUpWith = async (tool: string): Promise<void> => {
+    await page.getByLabel(tool, { exact: true }).check();
+    // The compositor learns what a touch may do with the next frame.
+    await page.evaluate(() => new Promise((drawn) => {
+      window.scrollTo(0, 0);
+      requestAnimationFrame(() => requestAnimationFrame(drawn));
+    }));
+    const box = (await page.locator(".lab-canvas").boundingBox())!;
+    const at = (step: number) => [{ x: box.x + box.width / 3, y: box.y + box.height / 2 - step * 20 }];
+    await input.send("Input.dispatchTouchEvent", { type: "touchStart", touchPoints: at(0) });
+    for (let step = 1; step <= 5; step += 1) await input.send("Input.dispatchTouchEvent", { type: "touchMove", touchPoints: at(step) });
+    await input.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
+  };
+  await unfold(page, "Interfere");
+  await swipeUpWith("Cut");
+  await page.waitForURL(/partition/);
+  expect(await page.evaluate(() => scrollY)).toBe(0);
+  await swipeUpWith("Look");
+  await expect.poll(() => page.evaluate(() => scrollY)).toBeGreaterThan(0);
 });

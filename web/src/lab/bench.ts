@@ -9,8 +9,8 @@ import { computed, signal } from "@preact/signals";
 import { actionWords } from "./actions";
 import { kLayouts, type LayoutName } from "./layout";
 import {
-  comparedSettings, experimentOf, moveToExperiment, pageLink, readLink, runLink, settingProblem, type LabLink,
-  type LinkSettings,
+  comparedSettings, experimentOf, moveToExperiment, pageLink, readLink, runLink, settingOf, settingProblem,
+  type LabLink, type LinkSettings,
 } from "./link";
 import { Lockstep } from "./lockstep";
 import { hasOnlyOpening, withOpening } from "./opening";
@@ -110,7 +110,13 @@ export class Bench {
     let settings = { ...before, [name]: text };
     // The old opening may name a member or a moment that the new run does not have.
     if (experiment !== undefined && hasOnlyOpening(experiment, before)) settings = withOpening(experiment, settings);
-    return this.changeLink({ ...this.link.value, settings }, name, text);
+    let { compare } = this.link.value;
+    const description = experiment?.settings.find((setting) => setting.name === name);
+    // If the first run takes the value of the second, the two swap, so that they still differ.
+    if (description !== undefined && compare?.[name] === text) {
+      compare = { ...compare, [name]: String(settingOf(description, before)) };
+    }
+    return this.changeLink({ settings, compare }, name, text);
   }
 
   /** A setting of the second run; null: the same as in the first one. */

@@ -46,11 +46,11 @@ export function pointsCsv(samples: readonly PointSample[]): string {
   return [["at_ms", "round", ...names].join(","), ...rows, ""].join("\r\n");
 }
 
-/** `grapevine-rumor-seed7.svg` */
-export function fileName(player: LabPlayer, ending: string): string {
-  const settings = readLink(player.link.value).settings;
-  const name = settings.experiment ?? "run";
-  return `grapevine-${name}-seed${settings.seed ?? "0"}.${ending}`.replace(/[^\w.-]/g, "_");
+/** `grapevine-rumor-seed7.svg`, or `grapevine-rumor-seed7-second-run.svg`. `runName` is empty for a single run. */
+export function fileName(player: LabPlayer, runName: string, ending: string): string {
+  const { experiment = "run", seed = "0" } = readLink(player.link.value).settings;
+  const name = `grapevine ${experiment} seed${seed} ${runName.toLowerCase()}`.trim().replaceAll(" ", "-");
+  return `${name}.${ending}`.replace(/[^\w.-]/g, "_");
 }
 
 /** The frames that an animation shows: the first, the last, and others at equal distances. */

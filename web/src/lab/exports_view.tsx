@@ -37,10 +37,15 @@ function CopyLink({ bench }: { bench: Bench }) {
   );
 }
 
-function saveCharts({ experimentName, players }: Bench, player: LabPlayer): void {
+function fileNameOf(bench: Bench, player: LabPlayer, ending: string): string {
+  return fileName(player, bench.runName(bench.players.value.indexOf(player)), ending);
+}
+
+function saveCharts(bench: Bench, player: LabPlayer): void {
+  const { experimentName, players } = bench;
   for (const name of chartNamesOf(experimentName)) {
     const node = plotNode(chartModel(name, players.value, experimentName), pagePalette());
-    download(fileName(player, `${name}.svg`), "image/svg+xml", svgText(node));
+    download(fileNameOf(bench, player, `${name}.svg`), "image/svg+xml", svgText(node));
   }
 }
 
@@ -53,7 +58,7 @@ async function saveAnimation(bench: Bench, player: LabPlayer): Promise<void> {
   bench.controls.pause();
   const maker = new SceneMaker(player);
   const file = await animationGif(player, () => maker.scene(bench.layout.value), context);
-  download(fileName(player, "gif"), "image/gif", file);
+  download(fileNameOf(bench, player, "gif"), "image/gif", file);
 }
 
 function ExportButtons({ bench, player }: { bench: Bench; player: LabPlayer }) {
@@ -65,9 +70,9 @@ function ExportButtons({ bench, player }: { bench: Bench; player: LabPlayer }) {
   );
   return (
     <>
-      {button("JSON", () => download(fileName(player, "json"), "application/json", runJson(player)))}
-      {button("CSV", () => download(fileName(player, "csv"), "text/csv", pointsCsv(player.store.samples)))}
-      {button("Picture (SVG)", () => download(fileName(player, "svg"), "image/svg+xml",
+      {button("JSON", () => download(fileNameOf(bench, player, "json"), "application/json", runJson(player)))}
+      {button("CSV", () => download(fileNameOf(bench, player, "csv"), "text/csv", pointsCsv(player.store.samples)))}
+      {button("Picture (SVG)", () => download(fileNameOf(bench, player, "svg"), "image/svg+xml",
         pictureSvg(new SceneMaker(player).scene(bench.layout.value), kSvgPixels, player.link.value)), bench.isDrawn)}
       {button("Charts (SVG)", () => saveCharts(bench, player))}
       {button(isRunning ? "Drawing …" : "Animation (GIF)", () => void run(() => saveAnimation(bench, player)),

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { actionsOfLink, actionWords, cutOffAt, readMembers } from "./actions";
 import { kFakeCatalogue } from "./fake_lab";
 import {
-  comparedSettings, experimentOf, kLinkCharactersMax, moveToExperiment, pageLink, readLink, runLink,
+  comparedSettings, experimentOf, kLinkCharactersMax, moveToExperiment, otherValue, pageLink, readLink, runLink,
   settingOf, settingProblem,
 } from "./link";
 
@@ -59,10 +59,17 @@ test("invalid values are refused with a reason before the daemon gets them", () 
   expect(settingProblem(of("algorithm"), "shout")).toContain("choices");
 });
 
-test("another experiment keeps members, seed and loss, but no actions", () => {
+test("another experiment keeps only the seed", () => {
   const average = kFakeCatalogue.experiments[1]!;
   expect(moveToExperiment(average, { members: "77", seed: "9", k: "3", actions: "0:kill:1" }))
-    .toEqual({ experiment: "average", members: "77", seed: "9" });
+    .toEqual({ experiment: "average", seed: "9" });
+});
+
+test("the value for a second run is valid, and differs from that of the first", () => {
+  const other = (name: string, first: string) =>
+    otherValue(kFakeCatalogue.experiments[0]!.settings.find((setting) => setting.name === name)!, { [name]: first });
+  expect([other("algorithm", "push"), other("algorithm", "pull"), other("feedback", "false")]).toEqual(["pull", "push", "true"]);
+  expect([other("k", "4"), other("k", "20"), other("loss", "0"), other("loss", "0.9")]).toEqual(["8", "2", "0.1", "0"]);
 });
 
 test("a partition has ranges and single members", () => {

@@ -75,18 +75,26 @@ export function settingOf(description: SettingDescription, settings: LinkSetting
   return Number.isFinite(number) && text !== "" ? number : description.default;
 }
 
-/**
- * The settings for another experiment: members, seed and loss stay the same if they are valid
- * there.
- */
+/** The settings for another experiment. Only the seed stays: each experiment has defaults that suit it. */
 export function moveToExperiment(experiment: ExperimentDescription, settings: LinkSettings): LinkSettings {
-  const moved: LinkSettings = { experiment: experiment.name };
-  for (const description of experiment.settings) {
-    const text = settings[description.name];
-    if (text === undefined || !["members", "seed", "loss"].includes(description.name)) continue;
-    if (settingProblem(description, text) === "") moved[description.name] = text;
-  }
-  return moved;
+  const { seed = "" } = settings;
+  const isValid = experiment.settings.some((each) => each.name === "seed" && settingProblem(each, seed) === "");
+  return isValid ? { experiment: experiment.name, seed } : { experiment: experiment.name };
+}
+
+/** A valid value for the second run that differs from the one in `settings`. */
+export function otherValue(description: SettingDescription, settings: LinkSettings): string {
+  const { type, choices = [] } = description;
+  const first = settingOf(description, settings);
+  const candidates = type === "boolean" ? [first !== true]
+    : type === "choice" ? choices.map((choice) => choice.value)
+      : [Number(first) * 2, description.default, type === "integer" ? 1 : 0.1, description.min ?? 0];
+  return String(candidates.find((each) => each !== first && settingProblem(description, String(each)) === "") ?? first);
+}
+
+/** The settings in which the second run differs from the first. */
+export function differencesOf({ settings: descriptions }: ExperimentDescription, link: LabLink): SettingDescription[] {
+  return descriptions.filter((each) => settingOf(each, comparedSettings(link)) !== settingOf(each, link.settings));
 }
 
 /** Why a text is not a valid value of a setting; empty if it is valid. */

@@ -2,7 +2,7 @@
 
 import { Checkbox, Choice, Form } from "../common/form";
 import type { Bench } from "./bench";
-import { settingOf } from "./link";
+import { otherValue, settingOf } from "./link";
 import { openingText } from "./opening";
 import type { ExperimentDescription, SettingDescription, SettingValue } from "./protocol";
 
@@ -42,13 +42,13 @@ function SettingField({ setting, value, onChange }: {
 
 /** The differences of the second run. Both runs have the same seed. */
 function Comparison({ bench, experiment }: { bench: Bench; experiment: ExperimentDescription }) {
-  const compare = bench.link.value.compare;
+  const { settings, compare } = bench.link.value;
   const choosable = experiment.settings.filter((each) => each.name !== "seed");
   const first = choosable.find((each) => each.name === "k" || each.type === "choice") ?? choosable[0];
   const toggle = (
     <Checkbox label="A second run beside it, same random number" class="lab-check" isChecked={compare !== null}
       onCheck={(isChecked) => bench.setComparing(!isChecked ? null
-        : first === undefined ? {} : { [first.name]: String(otherValue(first)) })} />
+        : first === undefined ? {} : { [first.name]: otherValue(first, settings) })} />
   );
   if (compare === null) return toggle;
   const differing = choosable.filter((each) => compare[each.name] !== undefined);
@@ -71,19 +71,11 @@ function Comparison({ bench, experiment }: { bench: Bench; experiment: Experimen
         <Choice label="Another difference" value="" options={[["", "choose a setting"],
           ...free.map((each) => [each.name, each.title] as const)]} onChoose={(name) => {
           const setting = free.find((each) => each.name === name);
-          if (setting !== undefined) bench.setCompared(name, String(otherValue(setting)));
+          if (setting !== undefined) bench.setCompared(name, otherValue(setting, settings));
         }} />
       </fieldset>
     </>
   );
-}
-
-/** A first value for a difference: not the default. */
-function otherValue({ type, choices = [], default: usual, max = Infinity }: SettingDescription): SettingValue {
-  if (type === "boolean") return usual !== true;
-  if (type === "choice") return choices.find((choice) => choice.value !== usual)?.value ?? usual;
-  const doubled = usual === 0 ? (type === "integer" ? 1 : 0.1) : Number(usual) * 2;
-  return Math.min(max, doubled);
 }
 
 export function ExperimentChoice({ bench }: { bench: Bench }) {

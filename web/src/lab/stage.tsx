@@ -3,6 +3,7 @@
 import { Choice } from "../common/form";
 import type { Bench } from "./bench";
 import { kLayouts, type LayoutName } from "./layout";
+import { comparedSettings, differencesOf, settingOf } from "./link";
 import { PictureView } from "./picture_view";
 import { Bars, Legend } from "./summary";
 
@@ -38,9 +39,8 @@ export function Stage({ bench }: { bench: Bench }) {
   );
 }
 
-function differences(bench: Bench): string {
-  const settings = bench.experiment.value?.settings ?? [];
-  const pairs = Object.entries(bench.link.value.compare ?? {})
-    .map(([name, value]) => `${settings.find((each) => each.name === name)?.title ?? name} ${value}`);
+function differences({ experiment: { value: experiment }, link: { value: link } }: Bench): string {
+  const pairs = (experiment === undefined ? [] : differencesOf(experiment, link))
+    .map((setting) => `${setting.title} ${settingOf(setting, comparedSettings(link))}`);
   return pairs.length === 0 ? "no difference" : pairs.join(", ");
 }
