@@ -128,6 +128,19 @@ test("the walk begins with what gossip is, and the stories follow", async () => 
   await closeClean(seen);
 });
 
+test("Back from a first step leads to the last step of the part before", async () => {
+  const seen = await walk("", {}, "");
+  const { page } = seen;
+  for (const [from, to] of [["3", "2. Rumor mongering"], ["2", "One rumor among five"], ["story", "1. What gossip is"]] as const) {
+    await page.goto(`${bed.server.url}/ui/#/walk/${from}`);
+    await page.locator(`.walk-contents [aria-current][href="#/walk/${from}"]`).waitFor({ state: "attached" });
+    await page.getByRole("button", { name: "Back" }).click();
+    await page.getByRole("heading", { name: to }).waitFor();
+    expect(await page.locator(".walk-words, .story-text").textContent()).toMatch(/^Step (\d+) of \1\./);
+  }
+  await closeClean(seen);
+});
+
 test("the words of a chapter can be read without a login, lead to the next chapter, and wrong addresses lead back", async () => {
   const seen = await walk("2", {}, "");
   const { page } = seen;

@@ -115,7 +115,7 @@ interface ChapterProperties {
   here: Place;
   /** The open step, from 0. */
   index: number;
-  /** The addresses of the parts before and after it. */
+  /** The addresses of the steps before and after the chapter. */
   before: string;
   after: string;
 }

@@ -12,12 +12,15 @@ import "./walk.css";
 
 interface Part extends Place {
   name: string;
+  /** The address of its last step, where Back in the next part leads. */
+  end: string;
 }
 
-const part = (name: string, title: string): Part => ({ name, title, href: `#/walk/${name}` });
+const part = (name: string, title: string, stepCount = 1): Part =>
+  ({ name, title, href: `#/walk/${name}`, end: `#/walk/${name}/${stepCount}` });
 const stories = (...names: string[]) =>
-  kStories.filter(({ name }) => names.includes(name)).map(({ name, title }) => part(name, title));
-const kNumbered = kChapters.map((chapter, index) => part(String(index + 1), `${index + 1}. ${chapter.title}`));
+  kStories.filter(({ name }) => names.includes(name)).map(({ name, title, steps }) => part(name, title, steps.length));
+const kNumbered = kChapters.map((chapter, index) => part(String(index + 1), `${index + 1}. ${chapter.title}`, chapter.steps.length));
 
 const kParts: readonly Part[] = [
   ...kNumbered.slice(0, 1),
@@ -48,14 +51,15 @@ function Page({ name, step }: { name: string; step: string }) {
   if (here === undefined || after === undefined) {
     return <><h1>No such chapter</h1><p><a href="#/walk">Begin with the first chapter</a>, or choose from the list.</p></>;
   }
+  const back = before?.end ?? here.href;
   const chapter = kChapters[Number(name) - 1];
-  if (chapter === undefined) return <Story key={name} name={name} step={step} next={after} />;
+  if (chapter === undefined) return <Story key={name} name={name} step={step} before={back} next={after} />;
   const index = step === "" ? 0 : Number(step) - 1;
   if (chapter.steps[index] === undefined) {
     return <><h1>No such step</h1><p><a href={here.href}>{here.title}</a> has steps 1 to {chapter.steps.length}.</p></>;
   }
   return (
-    <ChapterView key={name} chapter={chapter} here={here} index={index} before={(before ?? here).href} after={after.href} />
+    <ChapterView key={name} chapter={chapter} here={here} index={index} before={back} after={after.href} />
   );
 }
 

@@ -12,7 +12,7 @@ import { kScripts } from "./scripts";
 import "./story.css";
 import { record, type Tape } from "./tape";
 
-export const kStories: readonly { name: "story" | "five" | "service"; title: string }[] = kScripts;
+export const kStories: readonly { name: "story" | "five" | "service"; title: string; steps: readonly unknown[] }[] = kScripts;
 
 interface Next {
   href: string;
@@ -59,30 +59,43 @@ function addressOf(script: Script, number: number): string {
   return `#/walk/${script.name}/${number}`;
 }
 
-function show(script: Script, number: number): void {
-  if (number >= 1 && number <= script.steps.length) go(addressOf(script, number));
+/** A step, and what lies before and after its story. */
+interface Position {
+  script: Script;
+  number: number;
+  before: string;
+  next: Next;
 }
 
-function useArrowKeys(script: Script, number: number, next: Next): void {
+function goBack({ script, number, before }: Position): void {
+  go(number === 1 ? before : addressOf(script, number - 1));
+}
+
+function goOn({ script, number, next }: Position): void {
+  go(number === script.steps.length ? next.href : addressOf(script, number + 1));
+}
+
+function useArrowKeys(position: Position): void {
   useLayoutEffect(() => {
     const press = (event: KeyboardEvent) => {
       const isTaken = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey ||
         (event.target instanceof Element && event.target.closest("input, select, textarea, dialog") !== null);
       if (isTaken || (event.key !== "ArrowRight" && event.key !== "ArrowLeft")) return;
       event.preventDefault();
-      if (event.key === "ArrowRight" && number === script.steps.length) go(next.href);
-      else show(script, number + (event.key === "ArrowRight" ? 1 : -1));
+      if (event.key === "ArrowRight") goOn(position);
+      else goBack(position);
     };
     window.addEventListener("keydown", press);
     return () => window.removeEventListener("keydown", press);
-  }, [script, number, next.href]);
+  }, [position]);
 }
 
-function Controls({ script, number, next, onReplay }: { script: Script; number: number; next: Next; onReplay: () => void }) {
+function Controls({ position, onReplay }: { position: Position; onReplay: () => void }) {
+  const { script, number, next } = position;
   const isLast = number === script.steps.length;
   return (
     <nav class="story-controls" aria-label="Steps">
-      <button type="button" aria-disabled={number === 1} onClick={() => show(script, number - 1)}>
+      <button type="button" onClick={() => goBack(position)}>
         <span aria-hidden="true">← </span>Back
       </button>
       <button type="button" class="story-replay" onClick={onReplay}>Replay</button>
@@ -94,7 +107,7 @@ function Controls({ script, number, next, onReplay }: { script: Script; number: 
           </li>
         ))}
       </ol>
-      <button type="button" class="primary story-next" onClick={() => (isLast ? go(next.href) : show(script, number + 1))}>
+      <button type="button" class="primary story-next" onClick={() => goOn(position)}>
         {isLast ? `Next: ${next.title}` : "Next"}<span aria-hidden="true"> →</span>
       </button>
     </nav>
@@ -124,12 +137,13 @@ function Missing({ problem, onRetry }: { problem: string; onRetry: () => void })
   );
 }
 
-function Steps({ script, number, next }: { script: Script; number: number; next: Next }) {
+function Steps(position: Position) {
+  const { script, number } = position;
   const step = script.steps[number - 1]!;
   const [problem, retry] = useRecording(script);
   const [plays, setPlays] = useState(0);
   const stage = stageOf(script, useIsNarrow());
-  useArrowKeys(script, number, next);
+  useArrowKeys(position);
   const tape = tapes.get(step.run);
   const scene = tape === undefined ? null : sceneOf(script, step, tape);
   return (
@@ -146,7 +160,7 @@ function Steps({ script, number, next }: { script: Script; number: number; next:
         {scene === null ? <Missing problem={problem} onRetry={retry} />
           : <Picture play={`${number} ${plays}`} stage={stage} scene={scene} />}
       </div>
-      <Controls script={script} number={number} next={next} onReplay={() => setPlays(plays + 1)} />
+      <Controls position={position} onReplay={() => setPlays(plays + 1)} />
       <p class="story-source quiet">
         Every list and arrow comes from Grapevine’s own code, in a simulated network. A step draws only the messages
         that it is about. <a href={`#/lab?${step.run.link}`}>See it as dots in the lab</a>.
@@ -156,12 +170,12 @@ function Steps({ script, number, next }: { script: Script; number: number; next:
 }
 
 /** `step` counts from 1; empty means the first. */
-export function Story({ name, step, next }: { name: string; step: string; next: Next }) {
+export function Story({ name, step, before, next }: { name: string; step: string; before: string; next: Next }) {
   const script = kScripts.find((each) => each.name === name) ?? kScripts[0]!;
   const number = step === "" ? 1 : Number(step);
   if (script.steps[number - 1] === undefined) {
     const first = <a href={addressOf(script, 1)}>{script.title}</a>;
     return <><h1>No such step</h1><p>{first} has steps 1 to {script.steps.length}.</p></>;
   }
-  return <Steps key={script.name} script={script} number={number} next={next} />;
+  return <Steps key={script.name} script={script} number={number} before={before} next={next} />;
 }
