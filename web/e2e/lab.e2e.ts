@@ -3,40 +3,20 @@
 
 import { readFileSync } from "node:fs";
 import type { Download, Page } from "playwright-core";
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { channels, kLightPalette } from "../src/lab/palette.ts";
 import { kTableOne } from "../src/lab/theory.ts";
 import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
-import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
+import { isTimed, picture } from "./support/browser.ts";
 import { unreached } from "./support/keyboard.ts";
-import { killAndCut, kUnevenRuns, playBothToEnd, setSpeed, unfold } from "./support/lab.ts";
-
-const kRumor = "experiment=rumor&members=300&seed=7&k=2&algorithm=push";
+import { address, kRumor, labPages, playToEnd, setSpeed, unfold } from "./support/lab.ts";
 
 const bed = new Bed((daemons) => daemons.start("lab", ["--overlay", "demo"]));
-let open: Seen[] = [];
-
-async function lab(link: string, width = 1440, height = 1000): Promise<Page> {
-  const viewport = { width, height };
-  const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${link}`, { viewport });
-  open.push(seen);
-  await seen.page.locator(".lab-canvas[data-frame]:not([data-frame='0']), .lab-bars").first().waitFor();
-  return seen.page;
-}
+const { lab, labWith } = labPages(bed);
 
 async function unfoldAll(page: Page): Promise<void> {
   for (const title of ["Settings", "Interfere", "Share and save"]) await unfold(page, title);
-}
-
-/** Plays at full speed. Returns the hash of the first run. */
-async function playToEnd(page: Page): Promise<string> {
-  await setSpeed(page, 3);
-  await page.locator(".lab-play").click();
-  await page.locator(".lab-hash").first().waitFor();
-  await page.waitForFunction(() =>
-    [...document.querySelectorAll<HTMLElement>(".lab-canvas")].every((each) => each.dataset["packets"] === "0"));
-  return (await page.locator(".lab-hash").first().textContent()) ?? "";
 }
 
 async function save(page: Page, button: string): Promise<Buffer> {
@@ -55,16 +35,6 @@ function pixels(page: Page): Promise<string> {
 async function frame(page: Page): Promise<number> {
   return Number(await page.locator(".lab-canvas").first().getAttribute("data-frame"));
 }
-
-async function address(page: Page): Promise<string> {
-  return decodeURIComponent(await page.evaluate(() => location.hash));
-}
-
-afterEach(async () => {
-  const seen = open;
-  open = [];
-  for (const each of seen) await closeClean(each);
-});
 
 describe("opening", () => {
   test("the lab plays by itself with folded controls, and a new setting waits for Play @smoke", async () => {
@@ -104,9 +74,8 @@ describe("opening", () => {
   });
 
   test.each([[kRumor, "no-preference"], ["", "reduce"]] as const)("the link '%s' waits, with motion set to %s", async (link, reducedMotion) => {
-    const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${link}`, { reducedMotion });
-    open.push(seen);
-    await seen.page.getByText("0.00 s · paused").waitFor();
+    const page = await labWith(link, { reducedMotion });
+    await page.getByText("0.00 s · paused").waitFor();
   });
 });
 
@@ -277,101 +246,6 @@ describe("acting on members", () => {
     await page.getByRole("button", { name: "Step ▸" }).click();
     await page.waitForFunction(() =>
       Number(document.querySelector<HTMLElement>(".lab-canvas")?.dataset["frame"]) > 0);
-  });
-});
-
-describe("two runs beside each other", () => {
-  test("they have the same seed and differ in one setting", async () => {
-    const page = await lab(`${kRumor}&compare=k:4`);
-    await expect.poll(() => page.locator(".lab-canvas").count()).toBe(2);
-    await playToEnd(page);
-    await page.locator(".lab-hash").nth(1).waitFor();
-    const hashes = await page.locator(".lab-hash").allTextContents();
-    expect(hashes[0]).not.toBe(hashes[1]);
-    await picture(page, "lab-compare");
-  });
-
-  test("a kill and a cut have one moment in both, so a reader of the link gets the same hashes", async () => {
-    const page = await lab(kUnevenRuns);
-    const link = await killAndCut(page);
-    expect(await playBothToEnd(page)).toEqual(await playBothToEnd(await lab(link)));
-  });
-
-  test("an action after both have ended by themselves is replayed too", async () => {
-    const page = await lab(`${kRumor}&compare=k:4`);
-    await playBothToEnd(page);
-    await unfold(page, "Interfere");
-    await page.getByRole("button", { name: "Start a rumor" }).click();
-    await page.waitForURL(/rumor:0/);
-    const link = (await address(page)).replace("#/lab?", "");
-    expect(await playBothToEnd(page)).toEqual(await playBothToEnd(await lab(link)));
-  });
-
-  test("an action that one of them refuses happens in neither", async () => {
-    const page = await lab(`${kRumor}&compare=members:20`);
-    await unfold(page, "Interfere");
-    for (const member of ["25", "3"]) {
-      await page.getByLabel("Member", { exact: true }).fill(member);
-      await page.getByRole("button", { name: "Kill", exact: true }).click();
-      if (member === "25") await page.getByText(/there is no member 25/).waitFor();
-    }
-    await page.waitForURL(/kill:3/);
-    expect(await address(page)).toContain("actions=0:kill:3&");
-  });
-
-  test("each chart of two detectors names both runs, and its texts do not overlap", async () => {
-    const page = await lab("experiment=detection&members=16&duration_ms=20000&actions=3000:kill:1;8000:partition:2-5;14000:heal" +
-      "&compare=detector:heartbeat");
-    await playBothToEnd(page);
-    await picture(page, "lab-detectors");
-    const charts = await page.locator(".plot").all();
-    expect(charts.length).toBe(3);
-    for (const chart of charts) {
-      expect.soft(await chart.textContent()).toMatch(/first run.*second run/);
-      expect.soft(await chart.evaluate((svg) => {
-        const whole = svg.getBoundingClientRect();
-        const texts = [...svg.querySelectorAll("text")].map((each) => ({ words: each.textContent, box: each.getBoundingClientRect() }));
-        const overlap = (a: DOMRect, b: DOMRect) =>
-          a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-        return texts.filter(({ box }) => box.right > whole.right || box.bottom > whole.bottom ||
-          texts.some((other) => overlap(box, other.box))).map(({ words }) => words);
-      })).toEqual([]);
-    }
-  });
-
-  test("pull is not compared with pull", async () => {
-    const page = await lab("experiment=rumor&members=20&algorithm=pull");
-    await unfold(page, "Settings");
-    await page.getByLabel("A second run beside it").check();
-    expect(await page.getByText("Second run: ").first().textContent()).toBe("Second run: Algorithm push");
-    await page.getByRole("combobox", { name: "Algorithm" }).first().selectOption("push");
-    await page.waitForURL(/algorithm=push&.*compare=algorithm:pull/);
-  });
-
-  test("their files have different names", async () => {
-    const page = await lab(`${kRumor}&compare=k:4`);
-    await unfold(page, "Share and save");
-    const names: string[] = [];
-    for (const index of [0, 1]) {
-      const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "CSV" }).nth(index).click()]);
-      names.push(download.suggestedFilename());
-    }
-    expect(names).toEqual(["grapevine-rumor-seed7-first-run.csv", "grapevine-rumor-seed7-second-run.csv"]);
-  });
-
-  test("the link has the second run as soon as it is chosen", async () => {
-    const page = await lab(kRumor);
-    await unfold(page, "Settings");
-    await page.getByLabel("A second run beside it").check();
-    await page.waitForURL(/compare=algorithm:pull/);
-  });
-
-  test("two runs without a difference are the same run", async () => {
-    const page = await lab(`${kRumor}&compare=`);
-    await playToEnd(page);
-    await page.locator(".lab-hash").nth(1).waitFor();
-    const hashes = await page.locator(".lab-hash").allTextContents();
-    expect(hashes[0]).toBe(hashes[1]);
   });
 });
 
@@ -550,10 +424,7 @@ test("it is used on a small and on a dark screen", async () => {
 });
 
 test("on a phone, a finger on the picture cuts with that tool, and otherwise scrolls", async () => {
-  const seen = await openPage(bed.browser, bed.server.url, bed.daemon.token, `#/lab?${kRumor}`,
-    { viewport: { width: 360, height: 740 }, hasTouch: true, isMobile: true });
-  open.push(seen);
-  const { page } = seen;
+  const page = await labWith(kRumor, { viewport: { width: 360, height: 740 }, hasTouch: true, isMobile: true });
   const input = await page.context().newCDPSession(page);
   const swipeUpWith = async (tool: string): Promise<void> => {
     await page.getByLabel(tool, { exact: true }).check();
