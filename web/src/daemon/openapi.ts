@@ -1435,6 +1435,7 @@ export interface components {
             to?: number;
             for_ms?: number;
             count?: number;
+            dry_run?: boolean;
         };
     };
     responses: never;
