@@ -172,6 +172,28 @@ class ForkTest(unittest.TestCase):
             self.other.publish("news", "later")
             read("unread", "later")
 
+    def test_parent_and_child_each_report_their_own_progress(self) -> None:
+        subscription = self.client.subscribe("progress")
+
+        def read_until_behind(count: int, expected: list[int]) -> None:
+            for _ in range(count):
+                next(subscription)
+            deadline = time.monotonic() + DEADLINE_SECONDS / 2
+            while behind() != expected and time.monotonic() < deadline:
+                time.sleep(0.01)
+            self.assertEqual(behind(), expected)
+
+        def behind() -> list[int]:
+            clients = self.other.request("GET", "clients")["clients"]
+            return sorted(each["behind_items"] for each in clients if "progress" in each["topics"])
+
+        self.other.publish("progress")
+        read_until_behind(1, [0])
+        with self.child(lambda: read_until_behind(3, [2, 4])):
+            for _ in range(5):
+                self.other.publish("progress")
+            read_until_behind(1, [4])
+
     def test_only_the_parent_sends_what_a_publisher_has_buffered(self) -> None:
         publisher, subscription = self.client.publisher(), self.other.subscribe("buffered")
 

@@ -1,8 +1,9 @@
 """The one stream of a client, and its parts.
 
 One thread reads the stream, and another sends the requests about parts in order. Callers only
-change a part and wait for that thread, so they can give up at any time without harm. One lock
-guards the session and its parts. Nobody holds it during I/O, which includes the log.
+change a part and wait for that thread, so they can give up at any time without harm. A third thread
+reports the progress of subscriptions. One lock guards the session and its parts. Nobody holds it
+during I/O, which includes the log.
 """
 
 import atexit
@@ -31,6 +32,7 @@ from ._fork import (
     watch_forks,
 )
 from ._http import Http, cut, escape, pauses
+from ._progress import is_final, report_progress
 from ._values import Json
 from ._waiting import Cancellation, Deadline, Signal
 
@@ -64,6 +66,7 @@ class Part:
         self._drain_count = 0  # Callers that wait for that, also over a restart of the daemon.
         self._caller_count = 0  # Callers that would raise a refusal.
         self._failure = ""  # Why its instance counts as crashed.
+        self._reported_progress = ""  # The progress that the daemon knows.
         self._error: Error | None = None
         self._changed = self._new_signal()
 
@@ -85,6 +88,10 @@ class Part:
 
     def _accepted(self, answer: Json) -> None:
         """The daemon has taken the body."""
+
+    def _progress(self) -> str:
+        """The position in the daemon's log that the application has reached, if any."""
+        return ""
 
     def _daemon_away(self) -> None:
         """The stream has ended, or cannot be opened, without a refusal."""
@@ -152,6 +159,8 @@ class Session:
         self._stream = Cancellation()  # Ends the stream, and the request about a part.
         self._due: dict[Part, int] = {}  # A queue without duplicates, with rising numbers.
         self._writer: threading.Thread | None = None
+        self._reporter: threading.Thread | None = None  # From the stream's first subscription.
+        self._heartbeat_seconds = 0.0
         self._queued_count = 0
         self._sending = 0  # The number that has left the queue and has no answer yet.
         self._started = threading.Lock()  # Acquired once, by the caller that starts the thread.
@@ -374,6 +383,7 @@ class Session:
                 self._drop(stream, failure)
             if self._writer:
                 self._writer.join()
+            self._reporter = None
             self.http.pause(Deadline(next(self._pauses)))
         self.http.reset()
 
@@ -401,7 +411,8 @@ class Session:
                     break
                 item["events"], item["last"] = read_events(item, batch)
             if item["type"] == "session":
-                fresh_seconds = 3 * item["heartbeat_ms"] / 1000
+                self._heartbeat_seconds = item["heartbeat_ms"] / 1000
+                fresh_seconds = 3 * self._heartbeat_seconds
                 self.fresh_until = time.monotonic() + fresh_seconds
                 self._restore(item["id"])
                 self._writer = start_thread("grapevine parts", lambda: self._write(stream))
@@ -453,11 +464,11 @@ class Session:
             path = f"sessions/{self.id}/{part._route}/{part._name}"
             if part._route == "subscriptions":
                 path += "?batches=1"
+                self._reporter = self._reporter or self._start_reporter()
         try:
             part._accepted(self.http.request_once("PUT", path, body, deadline))
         except Refused as refused:
-            is_session_lost = refused.status == 404 and refused.field != "path"
-            if is_session_lost or refused.status >= 500 or refused.status in (401, 429):
+            if not is_final(refused):
                 raise
             part._refused()
             with self.lock:
@@ -472,6 +483,12 @@ class Session:
             end_inherited_thread()
             self.being_put = None
             part._changed.notify()
+
+    def _start_reporter(self) -> threading.Thread:
+        work = functools.partial(
+            report_progress, self.http, self.id, self.parts, self._heartbeat_seconds, self._stream
+        )
+        return start_thread("grapevine progress", work)
 
     def _delete(self, part: Part, deadline: Deadline) -> None:
         with self.lock:

@@ -19,7 +19,7 @@ class Subscription(Part):
     _continues_in_child = True
 
     def __init__(self, session: Session, wanted: Json) -> None:
-        super().__init__(session, wanted)
+        super().__init__(session, {**wanted, "reports_progress": True})
         # The daemon limits it. An item "batch" is followed by its events.
         self._unread: collections.deque[Json | Event] = collections.deque()
         self._batch: Json | None = None  # Its events change the position only when that is needed.
@@ -44,8 +44,7 @@ class Subscription(Part):
     def cursor(self) -> str:
         """The position after the last item that you have got. Store it to continue there."""
         with self._session.lock:
-            if self._batch:
-                self._apply(cursor_after(self._batch, self._sequence))
+            self._apply_batch()
             return ",".join(self._position.values()) or str(self._wanted.get("cursor", ""))
 
     def get(self, timeout: float | None = None) -> Item:
@@ -109,6 +108,15 @@ class Subscription(Part):
             self._is_outdated = True
         self._apply(data.get("cursor", ""))
 
+    def _apply_batch(self) -> None:
+        if self._batch:
+            self._apply(cursor_after(self._batch, self._sequence))
+
+    def _progress(self) -> str:
+        with self._session.lock:
+            self._apply_batch()
+            return self._position.get("at", "").removeprefix("at:")
+
     def _apply(self, cursor: str) -> None:
         for entry in filter(None, cursor.split(",")):
             self._position[entry.partition(":")[0]] = entry
@@ -122,6 +130,7 @@ class Subscription(Part):
         with self._session.lock:
             if not self._position:
                 self._pass({"type": "position", **answer})
+                self._reported_progress = self._progress()
 
     def _take(self, item: Json) -> None:
         self._unread.append(item)
