@@ -202,6 +202,7 @@ await import("./publishing_test.js");
 await import("./arguments_test.js");
 await import("./outage_test.js");
 await import("./losses_test.js");
+await import("./progress_test.js");
 await import("./unix_test.js");
 await import("./fetch_test.js");
 await import("./saved_lists_test.js");

@@ -58,3 +58,8 @@ export function allowMissingKey(error: unknown): undefined {
   if (error instanceof Refused && error.status === 404 && error.field === "key") return undefined;
   throw error;
 }
+
+/** For a request about a session: neither waiting nor a new session would help. */
+export function isFinalRefusal({ status, field }: Refused): boolean {
+  return status < 500 && (![401, 404, 429].includes(status) || field === "path");
+}

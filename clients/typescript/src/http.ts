@@ -49,6 +49,11 @@ export class Http {
     await Promise.allSettled([this.#search]);
   }
 
+  /** Resolves when timers and sockets have had their turn. Undefined in a browser. */
+  nextTurn(): Promise<void> | undefined {
+    return this.#platform?.nextTurn?.();
+  }
+
   /** The limits of a call that begins now. */
   limits(signal?: AbortSignal): Limits {
     return { deadline: performance.now() + this.timeoutMs, signal };

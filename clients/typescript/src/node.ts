@@ -68,6 +68,7 @@ export function nodePlatform(options: Options): Platform {
           return { ...targetOf(url, path), method: "DELETE", headers, ca: trusted };
         }),
       ),
+    nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
     closeIdle() {
       unix.closeIdle();
       for (const agent of [plain, secure]) {

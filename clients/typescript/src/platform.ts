@@ -52,6 +52,8 @@ export interface Platform {
   listStore?: ListStore;
   find(token: string | undefined): Promise<Endpoint>;
   send(to: Endpoint, path: string, request: Outgoing): Promise<Incoming>;
+  /** A browser has none, because it delays the timers of a hidden page. */
+  nextTurn?(): Promise<void>;
   closeIdle(): void;
   /** Sends these if the process exits without a failure. Returns a function that undoes it. */
   deleteAtCleanExit?(source: () => Deletion[]): () => void;

@@ -1,9 +1,10 @@
 // The one stream of a client. It is opened again after each failure, with all its parts.
 import { Closable, signalOfClose } from "./closable.js";
-import { Closed, Refused, toError, Unavailable } from "./errors.js";
+import { Closed, isFinalRefusal, Refused, toError, Unavailable } from "./errors.js";
 import { type Http, noAnswer } from "./http.js";
 import { ItemReader } from "./item_reader.js";
 import type { Incoming } from "./platform.js";
+import { ProgressReports } from "./progress.js";
 import type { Abortable } from "./values.js";
 import {
   abortable,
@@ -32,6 +33,8 @@ export abstract class Part extends Closable {
   isDraining = false;
   /** @internal The daemon has confirmed its deletion. */
   isDeleted = false;
+  /** @internal The progress that the daemon knows. */
+  reported?: string;
   /** @internal */
   readonly changed = new Condition();
 
@@ -64,6 +67,8 @@ export abstract class Part extends Closable {
   accepted?(answer: { cursor: string }): void;
   /** @internal A part that has this stays after a refusal, and the next session puts it again. */
   refused?(refusal: Refused): void;
+  /** @internal The position in the daemon's log that the application has reached. */
+  progress?(): string | undefined;
   /** @internal */
   silenceEnded?(): void;
   /** @internal */
@@ -89,6 +94,7 @@ export class Session {
   partCount = 0;
   /** Added while the daemon was away or did not answer. */
   hasWaitingParts = false;
+  readonly reports: ProgressReports;
   readonly #parts = new Map<string, Part>();
   readonly #changed = new Condition();
   #lastChange: Promise<unknown> = Promise.resolve();
@@ -103,7 +109,9 @@ export class Session {
   constructor(
     readonly http: Http,
     readonly onError: (error: Error) => void,
-  ) {}
+  ) {
+    this.reports = new ProgressReports(http, () => this.parts, onError);
+  }
 
   /** The stream stays open meanwhile, because its end would count as a crash. */
   get isSilent(): boolean {
@@ -244,11 +252,7 @@ export class Session {
       const answer = await this.#request<{ cursor: string }>("PUT", path, body);
       part.accepted?.(answer);
     } catch (error) {
-      const isFinal =
-        error instanceof Refused &&
-        error.status < 500 &&
-        (![401, 404, 429].includes(error.status) || error.field === "path");
-      if (!isFinal) return this.#drop(error);
+      if (!(error instanceof Refused && isFinalRefusal(error))) return this.#drop(error);
       if (part.refused) {
         part.attachedTo = "";
         return part.refused(error);
@@ -343,6 +347,7 @@ export class Session {
       if (item.type === "session") {
         const { id } = item;
         this.#staleAfterMs = 3 * item.heartbeat_ms;
+        if (this.#abort) void this.reports.run(id, item.heartbeat_ms, this.#abort.signal);
         return this.#inOrder(() => this.#restore(id)).then(() => this.#deliver(items));
       }
       if (item.type === "ended") {

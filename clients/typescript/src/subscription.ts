@@ -25,9 +25,10 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
       services,
       events,
       from,
+      reports_progress: true,
     });
     this.#losses = new LossLog(topics ?? [], (error) => session.onError(error));
-    if (filter.cursor) this.#pass(filter.cursor);
+    if (filter.cursor) this.#begin(filter.cursor);
   }
 
   /** @internal The daemon then expects its host back after a stop. Call it before adding. */
@@ -54,6 +55,8 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
 
   /** An abort loses no item, and leaves the subscription open. */
   async next({ signal }: Abortable = {}): Promise<IteratorResult<Item, undefined>> {
+    const turn = this.session.reports.turnIfDue();
+    if (turn) await turn;
     for (;;) {
       signal?.throwIfAborted();
       if (this.#batch && !this.error) {
@@ -105,7 +108,13 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
 
   /** @internal */
   override accepted({ cursor }: { cursor: string }): void {
-    if (this.#position.size === 0) this.#pass(cursor);
+    if (this.#position.size === 0) this.#begin(cursor);
+  }
+
+  /** @internal */
+  override progress(): string | undefined {
+    if (this.#batch) this.#pass(this.#batch.cursor);
+    return this.#position.get("at")?.slice("at:".length);
   }
 
   /** @internal */
@@ -122,6 +131,11 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
 
   #hasUnread(): boolean {
     return this.#unread.length > 0 || !!this.#batch?.hasUnread;
+  }
+
+  #begin(cursor: string): void {
+    this.#pass(cursor);
+    this.reported = this.progress();
   }
 
   #pass(cursor: string): void {
