@@ -244,20 +244,27 @@ func (s *session) put(p *part) error {
 	path := "sessions/" + current.id + "/" + p.route + "/" + p.name
 	if p.route == "subscriptions" {
 		path += "?batches=1"
+		current.reporting.Do(func() { go s.reportProgress(current) })
 	}
 	err := s.http.once(s.http.life, call{method: "PUT", path: path, body: body, answer: &answer})
-	isSessionLost := refusal(err).Status == 404 && refusal(err).Field != "path"
-	switch status := refusal(err).Status; {
+	switch {
 	case err == nil:
 		p.heldBy = current
 		p.update(func() { p.kind.accepted(answer.Cursor) })
-	case isSessionLost || status == 0 || status == 401 || status == 429 || status >= 500:
+	case !isFinalRefusal(err):
 		s.drop(err)
 	default:
 		s.remove(p, err)
 		return err
 	}
 	return nil
+}
+
+// isFinalRefusal is for a request about a session: neither waiting nor a new session would help.
+func isFinalRefusal(err error) bool {
+	status := refusal(err).Status
+	isSessionLost := status == 404 && refusal(err).Field != "path"
+	return status != 0 && status != 401 && status != 429 && status < 500 && !isSessionLost
 }
 
 func (s *session) delete(p *part, query string) {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -28,7 +29,8 @@ type stream struct {
 	silence    *time.Timer
 	openedAt   time.Time
 	heardAfter atomic.Int64 // From openedAt to the last bytes, in nanoseconds.
-	staleAfter time.Duration
+	heartbeat  time.Duration
+	reporting  sync.Once // The first subscription starts the reports of progress.
 }
 
 func (s *stream) Read(buffer []byte) (int, error) {
@@ -42,7 +44,7 @@ func (s *stream) Read(buffer []byte) (int, error) {
 
 func (s *stream) isFresh() bool {
 	return s != nil && s.life.Err() == nil &&
-		time.Since(s.openedAt)-time.Duration(s.heardAfter.Load()) <= s.staleAfter
+		time.Since(s.openedAt)-time.Duration(s.heardAfter.Load()) <= 3*s.heartbeat
 }
 
 // follow reads one stream to its end.
@@ -116,7 +118,7 @@ func (s *session) take(line []byte, from *stream) error {
 	switch found, ok := s.parts.Load(item.Subscription); {
 	case err != nil:
 	case item.Type == "session":
-		from.id, from.staleAfter = item.ID, 3*time.Duration(item.HeartbeatMs)*time.Millisecond
+		from.id, from.heartbeat = item.ID, time.Duration(item.HeartbeatMs)*time.Millisecond
 		<-s.enqueue(func() { s.restore(from) })
 	case item.Type == "ended":
 		err = errors.New("the daemon has ended the stream: " + item.Reason)

@@ -28,10 +28,11 @@ type Subscription struct {
 	part
 	filter   Filter
 	items    chan Item
-	asked    chan chan string // For the cursor, which only the delivering goroutine knows exactly.
+	asked    chan func() // Looks at the position, which only the delivering goroutine knows exactly.
 	ended    chan struct{}
 	unread   []unreadItem // The daemon limits it.
 	position map[string]string
+	reported string // The progress that the daemon knows.
 	losses   lossLog
 
 	missedCause string
@@ -54,12 +55,12 @@ func (c *Client) Subscribe(ctx context.Context, filter Filter) (*Subscription, e
 	s := &Subscription{
 		filter:   filter,
 		items:    make(chan Item),
-		asked:    make(chan chan string),
+		asked:    make(chan func()),
 		ended:    make(chan struct{}),
 		position: map[string]string{},
 		losses:   lossLog{log: &c.http.log, topics: filter.Topics},
 	}
-	s.pass(filter.Cursor)
+	s.begin(filter.Cursor)
 	if err := c.session.add(ctx, "subscriptions", &s.part, s); err != nil {
 		return nil, err
 	}
@@ -73,10 +74,11 @@ func (s *Subscription) Items() <-chan Item { return s.items }
 // Cursor is the position after the last item that you have received. Store it to continue there.
 func (s *Subscription) Cursor() string {
 	answer := make(chan string, 1)
+	look := func() { answer <- s.cursor() }
 	select {
-	case s.asked <- answer:
+	case s.asked <- look:
 	case <-s.ended:
-		s.sendCursor(answer)
+		s.read(look)
 	}
 	return <-answer
 }
@@ -94,7 +96,23 @@ func (s *Subscription) IsConnected() bool {
 	return s.Err() == nil && s.session.stream.Load().isFresh()
 }
 
-func (s *Subscription) sendCursor(answer chan<- string) { s.read(func() { answer <- s.cursor() }) }
+// unreported returns the progress if the daemon does not know it, and otherwise nothing.
+func (s *Subscription) unreported(ctx context.Context) string {
+	answer := make(chan string, 1)
+	look := func() {
+		if at := s.progress(); at != s.reported {
+			answer <- at
+		}
+		close(answer)
+	}
+	select {
+	case s.asked <- look:
+		return <-answer
+	case <-s.life.Done():
+	case <-ctx.Done():
+	}
+	return ""
+}
 
 func (s *Subscription) deliver() {
 	defer close(s.items)
@@ -128,8 +146,8 @@ func (s *Subscription) deliver() {
 		case <-putting:
 			putting = nil
 		case <-changed:
-		case answer := <-s.asked:
-			s.sendCursor(answer)
+		case look := <-s.asked:
+			s.read(look)
 		case <-s.life.Done():
 		}
 	}
@@ -169,9 +187,9 @@ func (s *Subscription) handOver(event Item, from *receivedBatch, ended <-chan st
 		select {
 		case s.items <- event:
 			return true
-		case answer := <-s.asked:
+		case look := <-s.asked:
 			s.read(func() { s.pass(from.cursor()) })
-			s.sendCursor(answer)
+			s.read(look)
 		case <-ended:
 			return false
 		}
@@ -203,6 +221,14 @@ func (s *Subscription) pop() {
 	s.pass(first.cursor)
 }
 
+func (s *Subscription) begin(cursor string) {
+	s.pass(cursor)
+	s.reported = s.progress()
+}
+
+// progress is the position in the daemon's log that the application has reached.
+func (s *Subscription) progress() string { return strings.TrimPrefix(s.position["at"], "at:") }
+
 func (s *Subscription) pass(cursor string) {
 	for cursor != "" {
 		var entry string
@@ -230,6 +256,7 @@ func (s *Subscription) body() any {
 		"topics": orEmpty(f.Topics), "events": len(f.Topics) > 0 || !f.hasOthers(),
 		"members": f.Members, "records": f.Records,
 		"state": orEmpty(f.Keys), "services": orEmpty(f.Services),
+		"reports_progress": true,
 	}
 	if len(s.position) > 0 {
 		body["cursor"] = s.cursor()
@@ -241,7 +268,7 @@ func (s *Subscription) body() any {
 
 func (s *Subscription) accepted(cursor string) {
 	if len(s.position) == 0 {
-		s.pass(cursor)
+		s.begin(cursor)
 	}
 }
 
