@@ -16,8 +16,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * The one stream of a client. One thread reads it, and another sends the requests about its parts.
- * Callers only wait for those threads, so they can give up without harm to the stream. The lock is
- * never held during a request.
+ * Callers only wait for those threads, so they can give up without harm to the stream. A third
+ * thread reports the progress of subscriptions. The lock is never held during a request.
  */
 final class Session {
   private static final Duration SILENCE_MAX = Duration.ofSeconds(45);
@@ -31,10 +31,12 @@ final class Session {
   private volatile InputStream stream;
   private Thread reader;
   private Thread writer;
+  private volatile Thread reporter; // Null before the first subscription.
+  private String reportedStreamId = "";
   private final PartQueue queue = new PartQueue();
   private long restoreTicket; // When it has finished, this stream has the parts of the last one.
   private volatile long heardAtNanos;
-  private volatile long staleAfterNanos;
+  private volatile long heartbeatNanos;
   private TimeLimit firstAttempt; // How long callers wait for the first attempt to open a stream.
   private boolean isStreamRefused;
   volatile Exception failure;
@@ -56,7 +58,7 @@ final class Session {
   boolean isLive(String streamId) {
     return !streamId.isEmpty()
         && streamId.equals(id)
-        && System.nanoTime() - heardAtNanos <= staleAfterNanos;
+        && System.nanoTime() - heardAtNanos <= 3 * heartbeatNanos;
   }
 
   synchronized <T extends Part> T add(T part, TimeLimit limit) {
@@ -182,6 +184,7 @@ final class Session {
     if (awaitDeletions(limit)) {
       join(writer);
       join(reader);
+      join(reporter);
     }
     if (exitHook != null) exitHook.cancel();
     http.release();
@@ -263,19 +266,32 @@ final class Session {
       if (body == null) return;
       part.attachedTo = streamId;
     }
+    if (part instanceof Subscription) startReports(streamId);
     Json answer = new Json(null);
     try {
       String query = part instanceof Subscription ? "?batches=1" : "";
       answer = change("PUT", streamId + "/" + part.route + "/" + part.name + query, body);
       part.acceptedIn = streamId;
     } catch (Refused refused) {
-      if (refused.status == 404 && !refused.field.equals("path")) throw refused;
-      if (refused.status >= 500 || Set.of(401, 429).contains(refused.status)) throw refused;
+      if (!isFinal(refused)) throw refused;
       if (!refuse(part, refused))
         BackgroundLog.warn("one of the " + part.route + " has ended: " + refused.getMessage());
     } finally {
       part.answered(answer);
     }
+  }
+
+  /** For a request about a session: neither waiting nor a new session would help. */
+  static boolean isFinal(Refused refused) {
+    if (refused.status == 404) return refused.field.equals("path");
+    return refused.status < 500 && !Set.of(401, 429).contains(refused.status);
+  }
+
+  private synchronized void startReports(String streamId) {
+    if (!streamId.equals(id) || streamId.equals(reportedStreamId)) return;
+    reportedStreamId = streamId;
+    reporter = thread(new ProgressReports(this, streamId, Duration.ofNanos(heartbeatNanos)));
+    reporter.start();
   }
 
   /** True if a caller gets the refusal. */
@@ -306,6 +322,7 @@ final class Session {
     queue.clear();
     if (stream != null) Deadline.close(stream);
     if (writer != Thread.currentThread()) writer.interrupt();
+    if (reporter != null) reporter.interrupt();
     if (!http.isClosed && !reason.toString().equals(String.valueOf(failure))) {
       BackgroundLog.warn(reason.getMessage() + " (trying again)");
     }
@@ -363,7 +380,7 @@ final class Session {
 
   private synchronized void restore(String newId, long heartbeatMs) {
     if (http.isClosed) throw new Closed();
-    staleAfterNanos = TimeUnit.MILLISECONDS.toNanos(3 * heartbeatMs);
+    heartbeatNanos = TimeUnit.MILLISECONDS.toNanos(heartbeatMs);
     id = newId;
     failure = null;
     isStreamRefused = false;

@@ -20,6 +20,7 @@ public final class Subscription extends Part {
   private boolean isCursorPending; // Items can overtake the answer that has the first cursor.
   private volatile String missedCause = "";
   private ReceivedBatch batch; // Not null while a part of a batch has been read.
+  volatile String reported = ""; // The progress that the daemon knows.
 
   private record Unread(Json data, EventBatch events) {}
 
@@ -27,7 +28,8 @@ public final class Subscription extends Part {
     super(session, "subscriptions", filter.body());
     var topics = new Json(wanted).each("topics");
     losses = new LossLog(session.http.deadline, topics.map(Json::text).toList());
-    pass(filter.cursor);
+    wanted.put("reports_progress", true);
+    begin(filter.cursor);
   }
 
   /** The position after the last item that you have got. Store it to continue there. */
@@ -107,6 +109,19 @@ public final class Subscription extends Part {
     return event;
   }
 
+  /** The position in the daemon's log that the application has reached, or an empty string. */
+  String progress() {
+    synchronized (lock) {
+      if (batch != null) pass(batch.cursor());
+      return position.getOrDefault("at:", "at:").substring("at:".length());
+    }
+  }
+
+  private void begin(String cursor) {
+    pass(cursor);
+    reported = progress();
+  }
+
   private void pass(String cursor) {
     if (cursor.isEmpty()) return;
     for (String entry : cursor.split(",")) {
@@ -157,7 +172,7 @@ public final class Subscription extends Part {
   @Override
   void answered(Json answer) {
     synchronized (lock) {
-      if (position.isEmpty()) pass(answer.text("cursor"));
+      if (position.isEmpty()) begin(answer.text("cursor"));
       isCursorPending = false;
       lock.notifyAll();
     }
