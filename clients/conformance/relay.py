@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import math
 import re
 import select
 import socket
@@ -11,6 +12,8 @@ import time
 from typing import Any
 
 _BUSY = b"HTTP/1.1 429 Busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n"
+_AWAY = b"HTTP/1.1 503 Away\r\nContent-Length: 0\r\n\r\n"
+_REPORT_INTERVAL_SECONDS_MIN = 1.9  # The heartbeat of a session, less the error of a timer.
 _DOUBT = b'{"type": "urn:grapevine:problem:unknown-outcome", "status": 504, "detail": "the disk"}'
 _UNKNOWN = b"HTTP/1.1 504 Unknown\r\nContent-Length: %d\r\n\r\n%s" % (len(_DOUBT), _DOUBT)
 
@@ -37,6 +40,13 @@ class Relay(socketserver.ThreadingTCPServer):
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
         self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0, "batch_subscriptions": 0}
+        self.counts |= {"heartbeats": 0, "reports": 0, "failed_reports": 0, "held_reports": 0}
+        self.counts |= {"needless_reports": 0, "early_reports": 0}
+        self.positions: set[tuple[str, str]] = set()  # Those that have reached the daemon.
+        self.reported_at = -math.inf
+        self.fails_report = False  # Once: answers a report of progress with 503.
+        self.may_report = threading.Event()  # While it is clear, that request is delayed.
+        self.may_report.set()
         self.hidden_routes: set[str] = set()  # The daemon answers these with 404.
         self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
         self.may_confirm.set()
@@ -102,19 +112,42 @@ class _Connection(socketserver.BaseRequestHandler):
         if b"/confirm HTTP" in data:
             relay.counts["confirms"] += 1
             relay.may_confirm.wait()
+        if b"/progress HTTP" in data and not self._admit_report(data := self._complete(data)):
+            return self._intercept(data, _AWAY)
         for route in relay.hidden_routes:
             data = data.replace(f"/{route}".encode(), b"/unknown", 1)
         daemon.sendall(data)
 
-    def _intercept(self, data: bytes, answer: bytes) -> None:
+    def _admit_report(self, request: bytes) -> bool:
+        relay, now = self.server, time.monotonic()
+        positions = set(json.loads(request.partition(b"\r\n\r\n")[2])["positions"].items())
+        relay.counts["reports"] += 1
+        relay.counts["needless_reports"] += not positions or bool(positions & relay.positions)
+        relay.counts["early_reports"] += now - relay.reported_at < _REPORT_INTERVAL_SECONDS_MIN
+        relay.counts["held_reports"] += not relay.may_report.is_set()
+        relay.reported_at = now
+        relay.may_report.wait()
+        fails, relay.fails_report = relay.fails_report, False
+        if fails or "progress" in relay.hidden_routes:
+            relay.counts["failed_reports"] += 1
+        else:
+            relay.positions |= positions
+        return not fails
+
+    def _complete(self, data: bytes) -> bytes:
         while not _is_whole(data) and (more := self.request.recv(1 << 16)):
             data += more
+        return data
+
+    def _intercept(self, data: bytes, answer: bytes) -> None:
+        self._complete(data)
         self.request.sendall(answer)
 
     def _answer(self, data: bytes) -> bool:
         if self.kind == "open_streams":
             time.sleep(self.server.stream_delay_seconds)
             self.server.may_stream.wait()
+            self.server.counts["heartbeats"] += b"\r\n:" in data
         mark = self.server.cut_after
         is_cut = bool(mark) and mark in data
         if is_cut:

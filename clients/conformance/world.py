@@ -10,6 +10,7 @@ import secrets
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import tempfile
 import time
@@ -124,6 +125,20 @@ class World(contextlib.ExitStack):
             for number in range(first, last + 1):
                 body = {"topic": "n", "payload": str(number).zfill(size)}
                 self._ask(connection, token, "POST", "events", body)
+
+    def batch(self, on: str, first: int, last: int, size: int) -> None:
+        """Publishes what `numbers` does in one batch, and an event of another topic at its end."""
+        events = [(b"n", b"%0*d" % (size, number)) for number in range(first, last + 1)]
+        body = b"".join(
+            struct.pack(">BI", len(topic), len(payload)) + topic + payload
+            for topic, payload in [*events, (b"other", b"")]
+        )
+        self.http(on, "batches", "POST", body)
+
+    def client(self, on: str, topic: str) -> Any:
+        """What the daemon says about the program that has subscribed to the topic."""
+        clients = self.http(on, "clients")["clients"]
+        return next((each for each in clients if topic in each["topics"]), None)
 
     def load(self, on: str, prefix: str, count: int) -> None:
         self.http(on, "state", "POST", {"values": {f"{prefix}{at}": "" for at in range(count)}})
@@ -267,6 +282,22 @@ class World(contextlib.ExitStack):
     def doubt(self, relay: str) -> None:
         self._relays[relay].is_in_doubt = True
 
+    def fail_report(self, relay: str) -> None:
+        self._relays[relay].fails_report = True
+
+    def hold_reports(self, relay: str) -> None:
+        self._relays[relay].may_report.clear()
+        self.callback(self.release_reports, relay)
+
+    def release_reports(self, relay: str) -> None:
+        self._relays[relay].may_report.set()
+
+    def heartbeats(self, relay: str, count: int) -> None:
+        """Waits until the stream has brought so many more."""
+        counts = self._relays[relay].counts
+        goal = counts["heartbeats"] + count
+        expect(lambda: counts["heartbeats"] >= goal, True)
+
     def hide_route(self, relay: str, route: str) -> None:
         """The daemon then refuses each request whose path has this segment."""
         self._relays[relay].hidden_routes.add(route)
@@ -345,8 +376,10 @@ class World(contextlib.ExitStack):
         self, connection: HTTPConnection, token: str, method: str, path: str, body: Any
     ) -> Any:
         path = path if path.startswith("/") else f"/v1/overlays/test/{path}"
-        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
-        connection.request(method, path, body and json.dumps(body).encode(), headers)
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/octet-stream"}
+        if not isinstance(body, bytes):
+            headers["Content-Type"], body = "application/json", body and json.dumps(body).encode()
+        connection.request(method, path, body, headers)
         response = connection.getresponse()
         answer = json.loads(response.read() or "null")
         if response.status >= 300 and method != "GET":
