@@ -1,9 +1,17 @@
 """What must hold for the chat of the guide, in Socket.IO and in Django Channels."""
 
+import json
+
 from harness.agents import all_see
 from harness.waiting import becomes, eventually
 
 CLIENT_COUNT = 200
+
+
+def backlogs(host):
+    """For each subscriber of the host: whether it reports its progress, and the waiting events."""
+    listed = json.loads(host.ok("clients", "--json"))["clients"]
+    return [(each["reports_progress"], each["behind_items"]) for each in listed if each["topics"]]
 
 
 def connect_clients(clients, kind, ports):

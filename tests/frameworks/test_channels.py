@@ -11,7 +11,7 @@ import urllib.request
 
 import pytest
 
-from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_clients
+from chat import CLIENT_COUNT, backlogs, check_all_heard, check_rolling_restart, connect_clients
 from harness.daemons import CHECKOUT
 from harness.overlays import stopped
 from harness.waiting import PATIENCE, becomes, eventually
@@ -267,6 +267,17 @@ def test_a_host_that_stops_under_a_layer_is_expected_back(hosts, script):
     hosts[1].stop()
     eventually(lambda: "two has not returned" in hosts[0].run("status")[1],
                lambda: hosts[0].run("status"))
+
+
+@only_current
+def test_a_layer_has_no_backlog_of_messages_that_nobody_receives(hosts, script):
+    layer, sender = script(hosts[0]), script(hosts[0])
+    channel = layer("listen('marker')")
+    becomes(lambda: layer(CONNECTED), True)
+    sender("say('to a group without members')")
+    sender("call('group_send', 'marker', {'type': 'last'})")
+    assert layer(f"read_until('{channel}', 'last')") == []
+    becomes(lambda: backlogs(hosts[0]), [(True, 0)])
 
 
 class Daemon(http.server.BaseHTTPRequestHandler):

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from chat import CLIENT_COUNT, check_all_heard, check_rolling_restart, connect_clients
+from chat import CLIENT_COUNT, backlogs, check_all_heard, check_rolling_restart, connect_clients
 from harness.daemons import free_port
 from harness.overlays import stopped
 from harness.processes import Processes
@@ -432,6 +432,17 @@ def test_a_host_that_stops_under_an_adapter_is_expected_back(hosts, start):
     hosts[1].stop()
     eventually(lambda: "two has not returned" in hosts[0].run("status")[1],
                lambda: hosts[0].run("status"))
+
+
+@only_current
+def test_an_adapter_has_no_backlog_of_messages_that_nobody_receives(hosts, start):
+    server, sender = servers = [start(host) for host in hosts[:2]]
+    wait_for_each_other(servers)
+    sender("for (let count = 0; count < 100; count++) io.to('nobody').emit('chat', count)")
+    assert sender("io.serverSideEmitWithAck('who')") == [server("port")]
+    # The heartbeats since the last report always wait.
+    becomes(lambda: [(reports, count < 100) for reports, count in backlogs(hosts[0])],
+            [(True, True)])
 
 
 def run_node(folder, *arguments):
