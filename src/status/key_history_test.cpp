@@ -78,7 +78,7 @@ TEST_F(KeyHistoryTest, when_it_is_full_the_key_that_has_not_changed_for_longest_
     put("flags/two-more", longest);
     EXPECT_LE(history.bytes(), kKeyHistoryBytesMax);
     EXPECT_EQ(values("flags/second"), Texts());
-    EXPECT_EQ(values("flags/first"), (Texts{"off", "on"}));
+    EXPECT_EQ(values("flags/first"), Texts{"off"});
 }
 
 TEST_F(KeyHistoryTest, when_it_is_full_deleted_keys_go_first_and_then_old_values_of_others) {
