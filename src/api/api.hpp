@@ -42,6 +42,9 @@ struct Options {
     /// Whether this is the token that many daemons share. It opens only the routes for Prometheus.
     std::function<bool(std::string_view)> is_metrics_token = [](std::string_view) { return false; };
 
+    /// Whether a process of this host exists.
+    std::function<bool(std::int32_t pid)> is_running = [](std::int32_t) { return true; };
+
     /// Further names of this host over loopback, beside "localhost", in lower case. A scraper that
     /// uses one needs no token for /metrics.
     std::vector<std::string> host_names{};

@@ -149,13 +149,10 @@ void Service::close_streams() {
 }
 
 void Service::reap_streams(Instant now) {
-    std::erase_if(given_up_, [&](const GivenUp& each) { return now - each.at >= kGivenUpTime; });
     std::erase_if(streams_, [&](const auto& stream) {
         if (!stream->can_be_freed()) return false;
-        if (const auto& client = stream->given_up_client()) {
-            if (given_up_.size() == kGivenUpClientsMax) given_up_.erase(given_up_.begin());
-            given_up_.push_back({stream->overlay(), *client, now});
-        }
+        if (const auto& client = stream->given_up_client())
+            given_up_.add(now, stream->overlay(), *client);
         return true;
     });
 }
@@ -170,6 +167,7 @@ void Service::reply_list(const CallPointer& call, std::string head, const std::s
 
 void Service::advance(Instant now) {
     now_ = now;
+    given_up_.advance(now, options().is_running);
     for (const std::string& login : logins_.expire(now)) end_streams_of_token(login);
     reap_streams(now);
     for (const auto& stream : streams_) {
@@ -181,7 +179,7 @@ void Service::advance(Instant now) {
 }
 
 Instant Service::deadline() const {
-    Instant earliest = kNever;
+    Instant earliest = given_up_.awaits_process() ? now_ + kSessionHeartbeatPeriod : kNever;
     for (const auto& stream : streams_) {
         // A closed stream is freed at the next input, so request one now.
         earliest = std::min(earliest, stream->can_be_freed() ? now_ : stream->heartbeat_at);
@@ -200,6 +198,7 @@ std::string Service::add_session(Instant now, const std::shared_ptr<Session>& se
     std::string id = to_hex(tokens_.environment().random(16));
     sessions_[id] = session;
     session->number = new_owner();
+    given_up_.note_return(session->overlay(), session->program.pid);
     add_stream(now, session);
     return id;
 }

@@ -92,14 +92,7 @@ public:
     void advance(Instant now);
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] std::size_t stream_count() const;
-    /// A client that the daemon has disconnected, because it did not read.
-    struct GivenUp {
-        std::string overlay;
-        control::ClientView client;
-        Instant at;
-    };
-    /// Those of the last kGivenUpTime, oldest first.
-    [[nodiscard]] const std::vector<GivenUp>& given_up() const { return given_up_; }
+    [[nodiscard]] const GivenUpClients& given_up() const { return given_up_; }
     [[nodiscard]] const std::vector<std::shared_ptr<Stream>>& streams() const { return streams_; }
 
     /// For a session, or a connection that holds an instance.
@@ -119,7 +112,7 @@ private:
     Logins logins_;
     std::shared_ptr<AuditLog> audit_ = std::make_shared<AuditLog>(options_.audit);
     std::vector<std::shared_ptr<Stream>> streams_;
-    std::vector<GivenUp> given_up_;
+    GivenUpClients given_up_;
     std::map<std::string, std::weak_ptr<Session>> sessions_;
     control::ServiceOwner last_owner_ = control::kUnknownOwner;
     Instant now_{};

@@ -76,7 +76,7 @@ public:
     /// Lets the log count what this subscriber loses. `earlier` is the backlog of a subscription
     /// that this one continues, or null.
     void account(control::ClientProgram program, const control::Backlog* earlier = nullptr);
-    [[nodiscard]] const control::Backlog& backlog() const { return *backlog_; }
+    [[nodiscard]] std::shared_ptr<const control::Backlog> backlog() const { return backlog_; }
     /// From now on, events count as waiting until `read_to` passes them. Only with sequences.
     void expect_progress(const control::Backlog* earlier);
     /// The application has taken the items before this position.

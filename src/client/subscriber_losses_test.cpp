@@ -59,9 +59,9 @@ TEST_F(SubscriberLossesTest, only_the_unread_events_of_its_own_topics_count) {
     read_all(quick);
     EXPECT_EQ(warning(), "");
     drop_all();
-    EXPECT_EQ(stuck.backlog().missed_events, 3U);
-    EXPECT_EQ(other.backlog().missed_events, 0U);
-    EXPECT_EQ(quick.backlog().missed_events, 0U);
+    EXPECT_EQ(stuck.backlog()->missed_events, 3U);
+    EXPECT_EQ(other.backlog()->missed_events, 0U);
+    EXPECT_EQ(quick.backlog()->missed_events, 0U);
     EXPECT_TRUE(warning().ends_with("events of orders.*"));
     EXPECT_EQ(log->losses().take_reports(),
               std::vector<std::string>{
@@ -73,8 +73,8 @@ TEST_F(SubscriberLossesTest, a_replay_and_the_dashboard_raise_no_warning) {
     publish_run({"chat"});
     const LogReader replay = subscribe({">"}, From::oldest);
     drop_all();
-    EXPECT_EQ(page.backlog().missed_events, 1U);
-    EXPECT_EQ(replay.backlog().missed_events, 0U);
+    EXPECT_EQ(page.backlog()->missed_events, 1U);
+    EXPECT_EQ(replay.backlog()->missed_events, 0U);
     EXPECT_EQ(warning(), "");
 }
 
@@ -85,10 +85,10 @@ TEST_F(SubscriberLossesTest, a_subscription_that_is_put_again_keeps_its_account)
     drop_all();
     publish_run({"chat", "chat"});
     LogReader second(log, {.topics = {">"}}, {.from = From::oldest}, LogReader::Memory::sequences);
-    second.account({}, &first->backlog());
+    second.account({}, first->backlog().get());
     first.reset();
     drop_all();
-    EXPECT_EQ(second.backlog().missed_events, 3U);
+    EXPECT_EQ(second.backlog()->missed_events, 3U);
     EXPECT_EQ(log->losses().take_reports().size(), 1U);
 }
 
@@ -120,7 +120,7 @@ TEST_F(SubscriberLossesTest, one_program_more_than_the_limit_is_counted_and_not_
     drop_all();
     EXPECT_EQ(log->losses().take_reports().size(), kLossReportsMax);
     EXPECT_TRUE(warning().ends_with(topics[kLossReportsMax - 1]));
-    EXPECT_EQ(readers.back().backlog().missed_events, 1U);
+    EXPECT_EQ(readers.back().backlog()->missed_events, 1U);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <array>
 #include <boost/json.hpp>
 #include <cassert>
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
@@ -232,6 +233,7 @@ private:
         options.allowed_hosts = config_.http.host_names;
         options.origins = config_.http.origins;
         options.daemon_user = ::geteuid();
+        options.is_running = [](std::int32_t pid) { return ::kill(pid, 0) == 0 || errno != ESRCH; };
         if (config_.http.has_admins_only_in_container)
             options.socket_admins = api::Options::SocketAdmins::container;
         if (!config_.http.socket_group.empty()) {

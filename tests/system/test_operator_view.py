@@ -8,11 +8,12 @@ import signal
 import socket
 import sqlite3
 import subprocess
+import sys
 
 import pytest
 
 from harness.agents import Follower
-from harness.daemons import BINARY, NOT_FOUND, end_with_parent, environment, run
+from harness.daemons import BINARY, CHECKOUT, NOT_FOUND, end_with_parent, environment, run
 from harness.overlays import Overlay, events, history
 from harness.waiting import PATIENCE, eventually
 
@@ -142,6 +143,30 @@ def test_a_frozen_subscriber_stays_listed_with_the_reason_after_the_write_timeou
         assert "ago: it did not read" in one.ok("clients")
         assert clients(one)[os.getpid()]["behind_items"] > 0
         eventually(lambda: "does not read from the" in " ".join(one.run("status")[1].split()))
+
+
+@pytest.mark.scenario
+def test_a_frozen_worker_keeps_losing_events_after_it_was_disconnected():
+    with Overlay() as overlay:
+        one = overlay.add("one", "--retention-bytes", "4MiB")
+        program = "import grapevine\nfor item in grapevine.Client().subscribe('orders'): pass"
+        worker = subprocess.Popen(
+            [sys.executable, "-Bc", program], preexec_fn=end_with_parent,
+            env=environment(GRAPEVINE_STATE=one.state, PYTHONPATH=CHECKOUT / "clients/python"))
+        overlay.callback(worker.wait, PATIENCE)
+        overlay.callback(worker.kill)
+        eventually(lambda: clients(one).get(worker.pid, {}).get("topics"))
+        worker.send_signal(signal.SIGSTOP)
+        megabyte = ("x" * 1000 + "\n") * 1000
+        one.ok("publish", "--lines", "orders", stdin=megabyte)
+        eventually(lambda: clients(one)[worker.pid].get("reason") == "not_reading")
+        assert clients(one)[worker.pid]["missed_events"] == 0
+        one.ok("publish", "--lines", "orders", stdin=6 * megabyte)
+        eventually(lambda: "subscriber_losing" in one.run("status")[1])
+        assert clients(one)[worker.pid]["missed_events"] > 0
+        worker.kill()
+        worker.wait(PATIENCE)
+        eventually(lambda: clients(one)[worker.pid]["behind_items"] == 0)
 
 
 def test_the_drain_of_a_host_has_its_own_time_also_for_an_instance_with_a_check():

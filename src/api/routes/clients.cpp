@@ -77,16 +77,11 @@ void handle_list_clients(Service& service, const CallPointer& call) {
     const std::string& overlay = call->path_value("overlay");
     const auto log = service.control().log(overlay);
     if (!log) return call->refuse(no_overlay(overlay));
-    std::vector<control::ClientView> clients;
+    std::vector<control::ClientView> clients = service.given_up().list(call->now, overlay);
     for (const auto& stream : service.streams()) {
         if (stream->is_closed() || stream->given_up_client() || stream->overlay() != overlay)
             continue;
         if (auto client = stream->client()) clients.push_back(*std::move(client));
-    }
-    for (const Service::GivenUp& each : service.given_up()) {
-        if (each.overlay != overlay) continue;
-        clients.emplace_back(each.client).ended_ms =
-            (call->now - each.at) / std::chrono::milliseconds(1);
     }
     for (control::ClientView& client : clients) {
         measure_backlog(client, *log, call->now);

@@ -42,6 +42,14 @@ void Session::start() {
     });
 }
 
+std::vector<std::shared_ptr<const control::Backlog>> Session::backlogs() const {
+    std::vector<std::shared_ptr<const control::Backlog>> all;
+    for (const auto& [name, part] : parts_) {
+        if (auto backlog = part->backlog()) all.push_back(std::move(backlog));
+    }
+    return all;
+}
+
 void Session::give_up_client() {
     note_not_reading();
     for (const auto& [name, part] : parts_) part->on_not_reading();
@@ -59,13 +67,13 @@ bool Session::holds(std::string_view instance) const {
 
 const control::Backlog* Session::backlog_of(const std::string& name) const {
     const auto found = parts_.find(name);
-    return found == parts_.end() ? nullptr : found->second->backlog();
+    return found == parts_.end() ? nullptr : found->second->backlog().get();
 }
 
 std::optional<control::ClientView> Session::client() const {
     control::ClientView view{control::ClientView::Kind::session, program};
     for (const auto& [name, part] : parts_) {
-        if (const control::Backlog* const backlog = part->backlog()) view.add(*backlog);
+        if (const auto backlog = part->backlog()) view.add(*backlog);
         if (auto prefix = part->followed_prefix()) view.prefixes.push_back(*std::move(prefix));
     }
     return view;

@@ -37,7 +37,9 @@ public:
     /// Its application has taken the items before this position.
     virtual void read_to(const client::Cursor& /*position*/) {}
     /// Null unless it is a subscription.
-    [[nodiscard]] virtual const control::Backlog* backlog() const { return nullptr; }
+    [[nodiscard]] virtual std::shared_ptr<const control::Backlog> backlog() const {
+        return nullptr;
+    }
     /// The prefix of the keys that it follows.
     [[nodiscard]] virtual std::optional<std::string> followed_prefix() const {
         return std::nullopt;
@@ -93,6 +95,7 @@ public:
 private:
     [[nodiscard]] std::size_t source_count() const override { return parts_.size(); }
     bool read_next_source(std::size_t room_bytes) override;
+    [[nodiscard]] std::vector<std::shared_ptr<const control::Backlog>> backlogs() const override;
     void give_up_client();
 
     control::Control& control_;

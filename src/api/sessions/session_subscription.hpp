@@ -36,7 +36,9 @@ public:
     }
     void expect_progress(const control::Backlog* earlier) { reader_.expect_progress(earlier); }
     void read_to(const client::Cursor& position) override { reader_.read_to(position); }
-    [[nodiscard]] const control::Backlog* backlog() const override { return &reader_.backlog(); }
+    [[nodiscard]] std::shared_ptr<const control::Backlog> backlog() const override {
+        return reader_.backlog();
+    }
     [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { is_position_due_ = reader_.offset() != reported_offset_; }

@@ -32,7 +32,7 @@ public:
 
     /// See client::LogReader.
     void account(control::ClientProgram program) { reader_.account(std::move(program)); }
-    [[nodiscard]] const control::Backlog& backlog() const { return reader_.backlog(); }
+    [[nodiscard]] const control::Backlog& backlog() const { return *reader_.backlog(); }
 
     /// The next items: at most `items_max` of the log, and one `missed`.
     [[nodiscard]] std::vector<StreamItem> read(std::size_t items_max, std::size_t bytes_max);

@@ -5,8 +5,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "api/api.hpp"
+#include "api/streams/given_up_clients.hpp"
 #include "base/time.hpp"
 #include "control/control.hpp"
 
@@ -39,8 +41,8 @@ public:
     /// Nothing for a stream that only answers one request.
     [[nodiscard]] virtual std::optional<control::ClientView> client() const { return std::nullopt; }
 
-    /// What `client` said when the daemon disconnected the client, because it did not read.
-    [[nodiscard]] const std::optional<control::ClientView>& given_up_client() const {
+    /// Only if the daemon has disconnected the client, because it did not read.
+    [[nodiscard]] const std::optional<GivenUpClient>& given_up_client() const {
         return given_up_client_;
     }
 
@@ -50,8 +52,13 @@ public:
 protected:
     /// Writes new items while there is room.
     virtual void pump() = 0;
+    /// See GivenUpClient.
+    [[nodiscard]] virtual std::vector<std::shared_ptr<const control::Backlog>> backlogs() const {
+        return {};
+    }
     void note_not_reading() {
-        if (!given_up_client_) given_up_client_ = client();
+        if (given_up_client_) return;
+        if (auto view = client()) given_up_client_ = {*std::move(view), backlogs()};
     }
 
     bool is_closed_ = false;  ///< Nothing can be sent any more.
@@ -59,7 +66,7 @@ protected:
 private:
     std::string overlay_;
     std::string token_id_;
-    std::optional<control::ClientView> given_up_client_;
+    std::optional<GivenUpClient> given_up_client_;
 };
 
 }  // namespace grapevine::api

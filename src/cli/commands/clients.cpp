@@ -112,8 +112,9 @@ BEHIND counts the events that the program has not read, and the items of all top
 has not sent to it yet, with the age of the oldest. Only the libraries for Python, Node, Go and Java
 say what a program has read, every two seconds; for other clients BEHIND can be unknown. MISSED
 counts the events of the program's own topics that were dropped before it read them. A client that
-was disconnected because it did not read stays listed for ten minutes. For a client over TCP,
-`ss -tnp` finds the process by its address. It needs the rights of an administrator.)");
+was disconnected because it did not read stays listed for ten minutes, or while it is frozen. For a
+client over TCP, `ss -tnp` finds the process by its address. It needs the rights of an
+administrator.)");
 }
 
 }  // namespace grapevine::cli
