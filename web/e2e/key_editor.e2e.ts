@@ -31,8 +31,8 @@ async function write(key: string, body: StateChange): Promise<StateEntry> {
 /** Opens a page of alpha. `finish` presses a button of the dialog, and waits for its success. */
 async function open(hash: string) {
   const seen = await openPage(bed.browser, bed.server.url, alpha.token, `#/o/demo${hash}`);
-  // The browser logs each conflict, and each read of a deleted key.
-  onTestFinished(() => closeClean(seen, /status of 40[49] .*\/state\//));
+  // The browser logs each conflict, each timeout, and each read of a deleted key.
+  onTestFinished(() => closeClean(seen, /status of (404|409|504) .*\/state\//));
   const { page } = seen;
   const dialog = page.getByRole("dialog");
   const button = (name: string) => dialog.getByRole("button", { name, exact: true });
@@ -181,6 +181,32 @@ test.each<[string, StateChange, StateChange, string]>([
   await conflict.getByLabel("Go ahead").check();
   await finish("Delete anyway");
   await expect(read(key)).rejects.toThrow("404");
+});
+
+test("a change of a counter counts once if it is repeated after a lost answer", async () => {
+  await write("orders", { add: 100 });
+  const { page, dialog, button, finish } = await openKey("Change", "orders");
+  const step = dialog.getByLabel("Number to add");
+  const loseAnswer = async (text: string, count: number) => {
+    await page.route("**/state/orders", async (route) => {
+      await route.fetch();
+      await route.fulfill({ status: 504, json: { detail: `no answer to ${text}` } });
+    }, { times: 1 });
+    await step.fill(text);
+    await button("Write").click();
+    await dialog.getByText(`no answer to ${text}`).waitFor();
+    expect((await read("orders")).count).toBe(count);
+  };
+  await loseAnswer("5", 105);
+  // Another number is another change.
+  await loseAnswer("-2", 103);
+  await finish("Write");
+  expect((await read("orders")).count).toBe(103);
+  // So is the same number in another dialog.
+  await page.getByRole("button", { name: "Change orders" }).click();
+  await step.fill("5");
+  await finish("Write");
+  expect((await read("orders")).count).toBe(108);
 });
 
 test("a counter is not deleted if its count has changed under the same version", async () => {

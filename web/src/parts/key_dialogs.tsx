@@ -6,7 +6,9 @@ import { counted, momentText } from "../common/words";
 import type { StateEntry } from "../daemon/openapi";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { useSeenKey } from "./key_conflict";
-import { contentOf, counterChange, setChange, valueChange, type ValueDraft } from "./key_draft";
+import {
+  contentOf, counterChange, newDraftId, setChange, valueChange, type ValueDraft,
+} from "./key_draft";
 import { unlistedCount } from "./key_entry";
 
 interface KeyDialogProperties<Entry> {
@@ -58,6 +60,7 @@ export function WriteKey({ store, entry, onClose, onDone }:
   const [type, setType] = useState(entry?.type ?? "value");
   const [draft, setDraft] = useState<ValueDraft>(isNew ? { content: { value: "" } } : {});
   const [step, setStep] = useState("");
+  const [draftId] = useState(newDraftId);
   const [elements, setElements] = useState(listed.join("\n"));
   const [unlisted, setUnlisted] = useState("");
   const { seen, notice, hasConflict, write } = useSeenKey(store, key, entry);
@@ -68,7 +71,8 @@ export function WriteKey({ store, entry, onClose, onDone }:
       await write(valueChange(draft, base, store.now()));
     } else {
       // Counters and sets merge, so their changes replace no other write.
-      const body = type === "counter" ? counterChange(step) : setChange(listed, elements, unlisted);
+      const body = type === "counter" ? counterChange(step, draftId)
+        : setChange(listed, elements, unlisted);
       await store.request("PUT", ["state", key], { body });
     }
     onDone();

@@ -28,9 +28,15 @@ export function valueChange(draft: ValueDraft, entry: StateEntry | null,
   return { ...contentOf(draft, entry), ...lifetimeOf(draft, entry, now_ms) };
 }
 
-export function counterChange(step: string): StateChange {
+/** `crypto.randomUUID` is missing on a page that another host serves without TLS. */
+export function newDraftId(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
+
+/** The daemon counts the same step of one draft only once for each key, however often it is sent. */
+export function counterChange(step: string, draftId: string): StateChange {
   const by = Number(step);
-  return by < 0 ? { subtract: -by } : { add: by };
+  return { ...(by < 0 ? { subtract: -by } : { add: by }), request_id: `${draftId}/${by}` };
 }
 
 /** Blanks belong to an element, so lines are not trimmed. */
