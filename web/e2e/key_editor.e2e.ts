@@ -91,6 +91,20 @@ test("a changed text keeps its line ends @smoke", async () => {
   expect((await read("lines")).value).toBe("12a\r\nb\nc\rd\r\ne");
 });
 
+test.each([
+  ["emptied", "a\r\nb\r\nc", ["Control+a", "Delete", "Control+z"]],
+  ["cut", "a\r\nb\r\nc", ["Control+a", "Control+x", "Control+v"]],
+  ["joined", "a\r\nb\nc", ["Control+End", "Home", "Backspace", "Control+z"]],
+])("a text that was %s and restored keeps its line ends", async (key, text, presses) => {
+  const before = await write(key, { value: text });
+  const { value, finish } = await openKey("Change", key);
+  for (const press of presses) await value.press(press);
+  await finish("Write");
+  const after = await read(key);
+  expect(after.value).toBe(text);
+  expect(after.version).not.toBe(before.version);
+});
+
 test("a record keeps its line ends", async () => {
   await alpha.ask("PUT", `${kDemo}/record/lines`, { value: "a\r\nb" });
   const { page, value, finish } = await open("/members/alpha");

@@ -1,7 +1,7 @@
 // Forms and their fields.
 import type { AllHTMLAttributes, ComponentChildren, ComponentProps } from "preact";
 import { useRef } from "preact/hooks";
-import { withEdit, withLineFeeds } from "./line_ends";
+import { withLineEndsOf, withLineFeeds } from "./line_ends";
 
 /** The daemon often answers between the two clicks of a double click. */
 function ignoreRepeatedClick(event: MouseEvent): void {
@@ -57,13 +57,22 @@ export function TextField({ label, onText, class: name = "field", ...input }:
   );
 }
 
-/** Keeps the CRs of `value`, which the browser's element would drop. */
+/**
+ * Keeps the CRs of `value`, which the browser's element would drop. They come from the last `value`
+ * that the reader did not type, so the result does not depend on the edits that led to it.
+ */
 export function TextArea({ label, value, onText, class: name = "field", ...area }:
   FieldProperties & { rows: number }) {
+  const texts = useRef({ original: value, typed: value });
+  const edit = (edited: string) => {
+    const original = value === texts.current.typed ? texts.current.original : value;
+    texts.current = { original, typed: withLineEndsOf(original, edited) };
+    onText(texts.current.typed);
+  };
   return (
     <label class={name}>{label}
       <textarea {...area} value={withLineFeeds(value)}
-        onInput={(event) => onText(withEdit(value, event.currentTarget.value))} />
+        onInput={(event) => edit(event.currentTarget.value)} />
     </label>
   );
 }
