@@ -140,6 +140,21 @@ test("each write of another host is shown before it is replaced @smoke", async (
   expect((await read("color")).value).toBe("mine");
 });
 
+test("a second click at the place of Write does not tick the box of a conflict", async () => {
+  await write("twice", { value: "red" });
+  const { page, button, conflict } = await openKey("Change", "twice");
+  await write("twice", { value: "green" });
+  const place = (await button("Write").boundingBox())!;
+  await button("Write").click();
+  const box = conflict.getByLabel("Go ahead");
+  const row = (await box.boundingBox())!;
+  // The browser counts a slow double click as two single ones. The row's place depends on fonts.
+  await page.mouse.click(place.x + place.width / 2, row.y + row.height / 2);
+  expect(await box.isChecked()).toBe(false);
+  await conflict.getByText("Go ahead").click();
+  expect(await box.isChecked()).toBe(true);
+});
+
 test("after a conflict, a field that was not edited has the other host's content", async () => {
   await write("merged", { value: "old" });
   const { dialog, button, finish, conflict } = await openKey("Change", "merged");

@@ -32,9 +32,12 @@ function ConflictNotice({ store, conflict, isForced, onForce }: {
   return (
     <section class="banner stack" aria-label="Conflict" tabIndex={-1} ref={element}>
       <PresentValue store={store} entry={conflict.present} />
-      {/* The box can appear under the pointer, between the clicks of a double click. */}
-      <Checkbox label="Go ahead even if the key changes again" isChecked={isForced}
-        onCheck={onForce} onClick={(event) => event.detail > 1 && event.preventDefault()} />
+      {/* The row can appear under the pointer, between the clicks of a double click. So the label
+          is only as wide as its text, and ignores a second click that reaches it all the same. */}
+      <div class="row">
+        <Checkbox label="Go ahead even if the key changes again" isChecked={isForced}
+          onCheck={onForce} onClick={(event) => event.detail > 1 && event.preventDefault()} />
+      </div>
     </section>
   );
 }
