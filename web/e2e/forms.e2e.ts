@@ -20,7 +20,7 @@ async function open(hash: string, scope = "admin") {
   return { page: seen.page, button };
 }
 
-test("a double click, a held Enter and a press during the request publish one event", async () => {
+test("a double click, a held Enter and a press during the request publish one event @smoke", async () => {
   const { page, button } = await open("/events?topic=once");
   const published = page.getByText("Published as");
   const publish = async (payload: string, act: () => Promise<void>) => {

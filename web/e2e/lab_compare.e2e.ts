@@ -8,7 +8,7 @@ import { address, killAndCut, kRumor, kUnevenRuns, labPages, playBothToEnd, play
 const bed = new Bed((daemons) => daemons.start("compare", ["--overlay", "demo"]));
 const { lab } = labPages(bed);
 
-test("they have the same seed and differ in one setting", async () => {
+test("they have the same seed and differ in one setting @smoke", async () => {
   const page = await lab(`${kRumor}&compare=k:4`);
   await expect.poll(() => page.locator(".lab-canvas").count()).toBe(2);
   await playToEnd(page);
