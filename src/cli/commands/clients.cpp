@@ -45,10 +45,9 @@ std::string show_who(const json::value& client, const Paint& /*paint*/) {
 
 std::string show_program(const json::value& client, const Paint& paint) {
     const std::string address = text_at(client, "address");
-    const std::string name =
-        truth_at(client, "is_dashboard")
-            ? "the dashboard"
-            : safe_text(address.empty() ? text_at(client, "command") : address);
+    std::string name = truth_at(client, "is_dashboard")
+                           ? "the dashboard"
+                           : safe_text(address.empty() ? text_at(client, "command") : address);
     if (value_at(client, "ended_ms").is_null()) return name;
     return paint(Style::bad, fmt::format("(disconnected {} ago: it did not read) ",
                                          format_age(number_at(client, "ended_ms")))) +
