@@ -14,7 +14,7 @@ interface Reader {
 }
 
 export class ProgressReports {
-  #dueAt = Infinity; // It stays in the past until the report has its answer.
+  #dueAt = Infinity; // This time stays in the past until the report has its answer.
   #itemsUntilClockRead = 0;
   #turn?: Promise<void>;
   #turnedAt = -Infinity;
