@@ -8,6 +8,7 @@
 #include "api/limits.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "base/text/has_only.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -80,6 +81,7 @@ Outcome<void> check_size(std::string_view field, std::size_t bytes, std::size_t 
 }
 
 bool is_utf8(std::string_view text) {
+    if (has_only(text, [](std::uint8_t byte) { return byte < 0x80; })) return true;
     while (!text.empty()) {
         const std::size_t count = sequence_bytes(text);
         if (count == 0) return false;

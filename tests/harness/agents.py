@@ -20,6 +20,7 @@ OTHER_KEY = "1:AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA"
 class Answer:
     def __init__(self, status, body):
         self.status = status
+        self.body = body
         self.text = body.decode(errors="replace")
 
     @property

@@ -9,6 +9,7 @@
 
 #include "api/text.hpp"
 #include "base/bytes.hpp"
+#include "base/text/has_only.hpp"
 
 namespace grapevine::api {
 
@@ -16,15 +17,11 @@ namespace json = boost::json;
 
 namespace {
 
-/// ASCII that JSON writes as it is. Without a branch, so that the compiler checks many at once.
+/// ASCII that JSON writes as it is.
 bool needs_no_escape(std::string_view text) {
-    unsigned odd = 0;
-    for (const char letter : text) {
-        const auto byte = static_cast<unsigned char>(letter);
-        odd |= static_cast<unsigned>(byte < 0x20) | static_cast<unsigned>(byte > 0x7f) |
-               static_cast<unsigned>(byte == '"') | static_cast<unsigned>(byte == '\\');
-    }
-    return odd == 0;
+    return has_only(text, [](std::uint8_t byte) -> bool {
+        return (byte >= 0x20) & (byte < 0x80) & (byte != '"') & (byte != '\\');
+    });
 }
 
 /// `source` is a text, or points to a value.

@@ -1,6 +1,7 @@
 #include <boost/json/parse.hpp>
 #include <cmath>
 #include <fmt/core.h>
+#include <span>
 #include <utility>
 
 #include "api/asking.hpp"
@@ -156,6 +157,42 @@ Outcome<control::StateEntryView> view_of_loaded(LoadedEntry entry) {
     return view;
 }
 
+/// How an answer gives the bytes of values.
+enum class ValueForm : std::uint8_t {
+    json,  ///< As text or base64.
+    raw,   ///< After the line of JSON, which has their lengths.
+    none,
+};
+
+void add_entry(AnswerFields& to, const control::StateEntryView& entry, ValueForm form) {
+    const bool is_value = entry.type == StateType::value;
+    const bool is_set = entry.type == StateType::set;
+    to.name("StateEntry", "One key of the shared map, as this daemon has it.");
+    to.add("key", entry.key);
+    to.add("type", entry.type, {.one_of = {"value", "counter", "set"}});
+    to.add("version", entry.version, {"Two versions are equal or not. They have no order."});
+    to.add_bytes_if(is_value && form == ValueForm::json, "value", entry.value);
+    to.add_if(is_value && form == ValueForm::raw, "value_bytes", entry.value.size(),
+              {"With `raw`: the length of the value."});
+    to.add_if(is_value, "writer", entry.writer, {"The id of the member that wrote the value."});
+    to.add_if(is_value && entry.expires_at_ms != 0, "expires_at_ms", entry.expires_at_ms,
+              {"Since 1970. Absent: the value does not expire."});
+    to.add_if(entry.type == StateType::counter, "count", entry.count);
+    to.add_if(is_set, "elements", entry.elements,
+              {"Sorted; at most 1024 of them, except in followed keys."});
+    to.add_if(is_set, "element_count", entry.element_count);
+}
+
+void append_entry(std::string& line, const control::StateEntryView& entry, ValueForm form) {
+    AnswerFields fields(line += '{');
+    add_entry(fields, entry, form);
+    line += '}';
+}
+
+std::optional<std::string> next_of(const control::StatePage& page) {
+    return page.next.empty() ? std::nullopt : std::optional(page.next);
+}
+
 }  // namespace
 
 Outcome<StateChange> decode_state_change(std::string_view json) {
@@ -217,20 +254,7 @@ Outcome<control::LoadState> decode_state_load(std::string_view json) {
 }
 
 void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
-    const bool is_value = entry.type == StateType::value;
-    const bool is_set = entry.type == StateType::set;
-    to.name("StateEntry", "One key of the shared map, as this daemon has it.");
-    to.add("key", entry.key);
-    to.add("type", entry.type, {.one_of = {"value", "counter", "set"}});
-    to.add("version", entry.version, {"Two versions are equal or not. They have no order."});
-    to.add_bytes_if(is_value, "value", entry.value);
-    to.add_if(is_value, "writer", entry.writer, {"The id of the member that wrote the value."});
-    to.add_if(is_value && entry.expires_at_ms != 0, "expires_at_ms", entry.expires_at_ms,
-              {"Since 1970. Absent: the value does not expire."});
-    to.add_if(entry.type == StateType::counter, "count", entry.count);
-    to.add_if(is_set, "elements", entry.elements,
-              {"Sorted; at most 1024 of them, except in followed keys."});
-    to.add_if(is_set, "element_count", entry.element_count);
+    add_entry(to, entry, ValueForm::json);
 }
 
 void add_fields(AnswerFields& to, const control::KeyVersion& version) {
@@ -255,10 +279,10 @@ void add_fields(AnswerFields& to, const control::KeyHistoryView& history) {
 }
 
 void add_fields(AnswerFields& to, const control::StatePage& page) {
-    const auto next = page.next.empty() ? std::nullopt : std::optional(page.next);
     to.name("StatePage");
     to.add("entries", page.entries);
-    to.add("next", next, {"The `after` of the next request. Null: this is the last page."});
+    to.add("next", next_of(page),
+           {"The `after` of the next request. Null: this is the last page."});
 }
 
 namespace {
@@ -270,8 +294,43 @@ std::string tag_of(const control::StateEntryView& entry) {
     return fmt::format("\"{}\"", control::version_text(entry.version));
 }
 
+Outcome<ValueForm> form_of(const Call& call) {
+    if (GV_TRY(call.query_truth("raw", false))) return ValueForm::raw;
+    return GV_TRY(call.query_truth("with_value", true)) ? ValueForm::json : ValueForm::none;
+}
+
+/// `line` is the JSON of `entries` in this form.
+void reply_entries(const Call& call, std::string line,
+                   std::span<const control::StateEntryView> entries, ValueForm form,
+                   Headers headers) {
+    if (form != ValueForm::raw) return call.reply(std::move(line), std::move(headers));
+    std::size_t size = line.size() + 1;
+    for (const control::StateEntryView& entry : entries) size += entry.value.size();
+    line.reserve(size);
+    line += '\n';
+    for (const control::StateEntryView& entry : entries) line += entry.value;
+    headers.emplace_back("cache-control", "no-store");
+    headers.emplace_back("content-type", "application/octet-stream");
+    call.exchange->reply({200, std::move(headers), std::move(line)});
+}
+
+/// The handler has checked `form_of`.
 void reply_entry(const Call& call, const control::StateEntryView& entry) {
-    call.reply(encode(entry), {{"etag", tag_of(entry)}});
+    const ValueForm form = form_of(call).value();
+    std::string line;
+    append_entry(line, entry, form);
+    reply_entries(call, std::move(line), {&entry, 1}, form, {{"etag", tag_of(entry)}});
+}
+
+void reply_state_page(const Call& call, const control::StatePage& page) {
+    const ValueForm form = form_of(call).value();
+    std::string line = R"({"entries":[)";
+    for (const control::StateEntryView& entry : page.entries) {
+        if (&entry != page.entries.data()) line += ',';
+        append_entry(line, entry, form);
+    }
+    AnswerFields(line += ']').add("next", next_of(page));
+    reply_entries(call, std::move(line += '}'), page.entries, form, {});
 }
 
 Refusal tag_differs() {
@@ -381,6 +440,7 @@ void get_state(Service& service, const CallPointer& call) {
 }
 
 void handle_get_state(Service& service, const CallPointer& call) {
+    if (const auto form = form_of(*call); !form) return call->refuse(form.error());
     if (!has_partial_view(service, *call)) return get_state(service, call);
     // A key that is here can be read. That one is missing is only known with the whole map.
     service.control().on(
@@ -404,16 +464,19 @@ void handle_key_history(Service& service, const CallPointer& call) {
 void list_state(Service& service, const CallPointer& call) {
     const auto limit = call->query_number("limit");
     if (!limit) return call->refuse(limit.error());
-    ask(service, call,
+    ask(
+        service, call,
         [list = control::ListState{call->query_value("prefix").value_or(""),
                                    call->query_value("after").value_or(""),
                                    to_size(limit->value_or(kLimitDefault))}](
             control::OverlayMap& overlay, control::Reply<control::StatePage> reply) {
             overlay.list_state(list, std::move(reply));
-        });
+        },
+        reply_state_page);
 }
 
 void handle_list_state(Service& service, const CallPointer& call) {
+    if (const auto form = form_of(*call); !form) return call->refuse(form.error());
     if (!has_partial_view(service, *call)) return list_state(service, call);
     read_lists(service, call,
                [&service, call](const control::Services&) { list_state(service, call); });
@@ -470,14 +533,15 @@ void count_state(Service& service, const CallPointer& call, const control::Count
 }
 
 void handle_put_state(Service& service, const CallPointer& call) {
+    if (const auto form = form_of(*call); !form) return call->refuse(form.error());
     if (const auto checked = check_intent(*call); !checked) return call->refuse(checked.error());
     auto change = read_change(*call);
     if (!change) return call->refuse(change.error());
     const std::string& key = call->path_value("key");
-    if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
+    if (auto* value = std::get_if<StateChange::Value>(&change->what)) {
         return service.control().on(
             call->path_value("overlay"),
-            [wanted = control::PutState{key, value->bytes, value->lifetime_ms},
+            [wanted = control::PutState{key, std::move(value->bytes), value->lifetime_ms},
              version = call->query_value("version"), conditions = Preconditions(call->request)](
                 control::OverlayMap& map) mutable -> Outcome<control::StateEntryView> {
                 wanted.expected = GV_TRY(parse_version(version));
@@ -519,6 +583,10 @@ Routes state_routes() {
         "The version that the key must have, or nothing (`?version=`) if it must not exist. This "
         "daemon compares it with what it has. It does not see a write on another member that has "
         "not arrived yet; of the two the later one wins.";
+    constexpr std::string_view kRaw =
+        "1: the JSON is one line with `value_bytes` for each value, and the values follow that "
+        "line as they are.";
+    const SchemaSource raw_schema = [](Schemas&) { return boost::json::object(); };
     return {
         Route("GET /v1/overlays/{overlay}/state", "listState", handle_list_state)
             .about("List the shared map",
@@ -527,7 +595,9 @@ Routes state_routes() {
             .key("prefix", "Only keys that begin with this.")
             .key("after", "Only keys after this one: `next` of the previous page.")
             .number("limit", 1, kPageItemsMax, "Maximum length of the page; 100 when not given.")
-            .answers<control::StatePage>(),
+            .flag("raw", kRaw)
+            .answers<control::StatePage>()
+            .answers_as("application/octet-stream", raw_schema),
         Route("POST /v1/overlays/{overlay}/state", "loadState", Access::publish, handle_load_state)
             .about("Write many values of the shared map",
                    "At most 1024 texts, or entries of any type. All are checked before the first "
@@ -537,8 +607,10 @@ Routes state_routes() {
             .about("Show one key of the shared map",
                    "A value, a counter or a set. Write a slash in the key as %2F.")
             .key("elements_after", "Of a set, list the elements after this one.")
+            .flag("raw", kRaw)
             .compares_tags()
-            .answers<control::StateEntryView>(),
+            .answers<control::StateEntryView>()
+            .answers_as("application/octet-stream", raw_schema),
         Route("GET /v1/overlays/{overlay}/state/{key}/history", "getStateHistory",
               handle_key_history)
             .about("Show the last values of a key",
@@ -553,6 +625,7 @@ Routes state_routes() {
             .number("ttl_ms", 1, kStateLifetimeMaxMs,
                     "All members delete the key after this time. For a body that is the value.")
             .key("version", kVersion)
+            .flag("with_value", "0: the answer does not repeat the value.")
             .compares_tags()
             .takes<ChangeFields>(Body::value)
             .answers<control::StateEntryView>(),
