@@ -5,6 +5,7 @@
 #include <concepts>
 #include <cstdint>
 #include <fmt/core.h>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -141,19 +142,21 @@ struct JsonCommand : Command {
 /// The commands behind one word: behind `grapevine`, or behind a family such as `grapevine state`.
 class Commands {
 public:
-    using All = std::map<const CLI::App*, std::unique_ptr<Command>>;
+    /// What makes each command, which declares its options. To make all takes milliseconds.
+    using All = std::map<const CLI::App*, std::function<std::unique_ptr<Command>()>>;
 
-    /// `all` owns the commands, also those of families.
+    /// `all` gets the commands, also those of families.
     Commands(const Place& place, All& all) : place_(place), all_(&all) {}
 
     /// Adds a command of type T, whose constructor takes a Place and `more`. The help ends with
     /// `examples`. Further commands can be added behind this one.
     template <std::derived_from<Command> T, typename... More>
     Commands add(const std::string& name, const std::string& help, const std::string& examples,
-                 More&&... more) {
+                 More... more) {
         const Commands added = add_word(name, help, examples);
-        all_->emplace(&added.place_.app,
-                      std::make_unique<T>(added.place_, std::forward<More>(more)...));
+        all_->emplace(&added.place_.app, [place = added.place_, more...] {
+            return std::make_unique<T>(place, more...);
+        });
         return added;
     }
 

@@ -124,8 +124,10 @@ std::unexpected<Failure> no_such_flag(const CLI::App& app, const std::string& fl
 }
 
 /// Finds unknown commands and flags before the library parses: its own message would be about what
-/// is missing because of them. Returns the last command that is named.
-Attempt<CLI::App*> check_names(CLI::App& root, const Texts& arguments) {
+/// is missing because of them. Calls `enter` for each command that is named, before it looks at
+/// its flags, and returns the last.
+Attempt<CLI::App*> check_names(CLI::App& root, const Texts& arguments,
+                               const std::function<void(const CLI::App&)>& enter) {
     CLI::App* app = &root;
     for (std::size_t index = 0; index < arguments.size(); ++index) {
         const std::string& word = arguments[index];
@@ -155,6 +157,7 @@ Attempt<CLI::App*> check_names(CLI::App& root, const Texts& arguments) {
             if (!is_flag && !is_argument) return no_such_flag(*app, word, "");
         } else if (!commands_of(*app).empty()) {
             app = GV_TRY(find_command(*app, word));
+            enter(*app);
         }
     }
     return app;
@@ -256,7 +259,7 @@ public:
             "examples.");
         // Otherwise an argument that is also the name of a command would begin that command.
         root_.require_subcommand(0, 1);
-        Commands commands({root_, console}, all_);
+        Commands commands({root_, console}, unmade_);
         add_all(commands);
         commands.add_word("help",
                           "Show help for a command, or: all, exit-codes, environment, manual.",
@@ -267,7 +270,11 @@ public:
   grapevine help manual state | man -l -)");
     }
 
-    [[nodiscard]] CLI::App& root() { return root_; }
+    /// With the options of all commands.
+    CLI::App& whole() {
+        while (!unmade_.empty()) make(*unmade_.begin()->first);
+        return root_;
+    }
 
     /// Returns the command, which does not need the parser any more. Null: the user asked for
     /// help or for the version, and has got it.
@@ -275,11 +282,16 @@ public:
         if (!arguments.empty() && arguments.front() == "help") {
             return help(Texts(arguments.begin() + 1, arguments.end()));
         }
-        CLI::App* const named = GV_TRY(check_names(root_, arguments));
+        CLI::App* const named =
+            GV_TRY(check_names(root_, arguments, [this](const CLI::App& app) { make(app); }));
         return parse_checked(shielded(arguments, *named));
     }
 
 private:
+    void make(const CLI::App& app) {
+        if (const auto maker = unmade_.extract(&app)) made_.emplace(&app, maker.mapped()());
+    }
+
     Attempt<std::unique_ptr<Command>> parse_checked(const Texts& arguments) {
         // The library reports by exceptions; they end here.
         try {
@@ -297,8 +309,8 @@ private:
         } catch (const CLI::ParseError& error) {
             return fail(ExitCode::usage, message_of(error), see_help(selected(root_)));
         }
-        const auto command = all_.find(&selected(root_));
-        if (command == all_.end()) return show(help_of(root_));
+        const auto command = made_.find(&selected(root_));
+        if (command == made_.end()) return show(help_of(root_));
         GV_TRY_VOID(check_no_early_flags(selected(root_)));
         if (const auto* const of_overlay = dynamic_cast<OverlayCommand*>(command->second.get()))
             GV_TRY_VOID(of_overlay->check_environment());
@@ -315,7 +327,7 @@ private:
     Attempt<std::unique_ptr<Command>> help(const Texts& words) {
         if (words == Texts{"exit-codes"}) return show(kExitCodes);
         if (words == Texts{"environment"}) return show(kEnvironment);
-        CLI::App* app = &root_;
+        CLI::App* app = &whole();
         const bool is_manual = !words.empty() && words.front() == "manual";
         const bool is_all = !words.empty() && words.front() == "all";
         for (const std::string& word : std::span(words).subspan(is_manual || is_all ? 1 : 0)) {
@@ -331,7 +343,8 @@ private:
 
     Console& console_;
     CLI::App root_;
-    Commands::All all_;
+    Commands::All unmade_;
+    std::map<const CLI::App*, std::unique_ptr<Command>> made_;
 };
 
 /// Returns the exit code.
@@ -360,7 +373,7 @@ int run(const std::vector<std::string>& arguments, Console& console) {
 std::vector<CommandInfo> describe_commands(Console& console) {
     Program program(console);
     std::vector<CommandInfo> all;
-    describe_into(program.root(), "", all);
+    describe_into(program.whole(), "", all);
     return all;
 }
 
