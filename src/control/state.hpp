@@ -69,6 +69,9 @@ struct ListState {
     std::string prefix;
     std::string after;
     std::size_t limit = 100;
+    /// If set, keys that are equal up to its first occurrence after the prefix are a folder. Once
+    /// the list has a value of an application from a folder, it may leave out the rest of that.
+    std::string separator{};
 };
 
 /// Entries of a dump. Values keep `expires_at_ms`, and are left out if it has passed. Counters are

@@ -330,6 +330,9 @@ Outcome<Engine::Answer> Engine::run(std::string_view sql,
         return std::unexpected(ready.error());
     }
     auto rows = session.rows();
+    // Also after a failure, which the lack of these keys may have caused.
+    if (const auto& keys = session.evaluation().needed_keys())
+        return Answer{.table = {}, .needed_keys = keys};
     if (!rows) {
         count_refusal();
         return std::unexpected(rows.error());

@@ -45,6 +45,8 @@ public:
         control::TableView table;  ///< The caller sets its `age_ms`.
         std::optional<std::uint64_t> contributors{};
         std::optional<std::uint64_t> lacking{};
+        /// If set, there is no answer yet: run the statement again with these keys of `state`.
+        std::optional<KeySelection> needed_keys{};
     };
     /// `snapshot` is arranged, and contains the tables that `check` returned. An answer above a
     /// limit of limits.hpp is truncated and marked. `over_limit` if the statement exceeds a limit

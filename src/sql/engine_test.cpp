@@ -221,5 +221,19 @@ TEST(Engine, a_number_finds_its_text_and_a_text_its_number) {
     EXPECT_EQ(testing::ask("with label(a, b) as (select 1, 2) select b from label"), "b|2");
 }
 
+TEST(SqlKeys, a_run_without_the_keys_of_state_says_which_it_needs) {
+    Engine engine(testing::standing_clock());
+    Snapshot rows;
+    rows.state_keys = {.is_all = false, .keys = {"held"}};
+    const auto needed = [&](const char* sql) {
+        return engine.run(sql, {std::string("b")}, rows, Limits()).value().needed_keys;
+    };
+    EXPECT_EQ(needed("select * from state where key in ('a', ?)").value().keys,
+              (std::set<std::string, std::less<>>{"a", "b", "held"}));
+    EXPECT_TRUE(needed("select * from state where writer = ?").value().is_all);
+    EXPECT_EQ(engine.counters().answered + engine.counters().refused, 0U);
+    EXPECT_FALSE(needed("select ? from state where key = 'held'"));
+}
+
 }  // namespace
 }  // namespace grapevine::sql::engine_test

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "sql/limits.hpp"
 #include "sql/snapshot.hpp"
 
 namespace grapevine::sql {
@@ -31,6 +32,19 @@ public:
         if (is_new) found->second = make();
         return found->second;
     }
+
+    /// Notes that the statement looks for this key of `state`, or without one scans the table.
+    /// False if it is useless to go on, because it needs all keys and the snapshot has only some.
+    [[nodiscard]] bool read_state(std::optional<std::string_view> key) {
+        const KeySelection& held = snapshot_->state_keys;
+        if (held.is_all || (key && held.keys.contains(*key))) return true;
+        if (!needed_keys_) needed_keys_ = held;
+        if (key) needed_keys_->keys.emplace(*key);
+        if (!key || needed_keys_->keys.size() > kSqlNamedKeysMax) needed_keys_ = KeySelection();
+        return !needed_keys_->is_all;
+    }
+    /// Nothing if the snapshot has had all that the statement read.
+    [[nodiscard]] const std::optional<KeySelection>& needed_keys() const { return needed_keys_; }
 
     /// Notes that the answer uses the value of this row.
     void use(const RecordRow& row) {
@@ -72,6 +86,7 @@ private:
     std::vector<Use> uses_;  ///< By row of members.
     bool has_asked_ = false;
     std::optional<std::int64_t> oldest_ms_;
+    std::optional<KeySelection> needed_keys_;
 };
 
 }  // namespace grapevine::sql

@@ -59,5 +59,8 @@ inline constexpr std::size_t kAggregateRowsMax = 1000;
 /// Bytes of the value of an aggregate.
 /// At the limit: cut, and reported.
 inline constexpr std::size_t kAggregateBytesMax = 64 * 1024;
+/// Keys of `state` that are fetched one by one for a statement.
+/// At the limit: the whole table is copied.
+inline constexpr std::size_t kSqlNamedKeysMax = 1024;
 
 }  // namespace grapevine

@@ -4,6 +4,7 @@
 #include <memory>
 #include <memory_resource>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -46,6 +47,12 @@ public:
 private:
     static unsigned bit(Table table) { return 1U << static_cast<unsigned>(table); }
     unsigned bits_ = 0;
+};
+
+/// Which keys the table `state` has. A statement that names its keys needs no copy of the others.
+struct KeySelection {
+    bool is_all = true;
+    std::set<std::string, std::less<>> keys{};
 };
 
 struct MemberRow {
@@ -162,6 +169,7 @@ struct Snapshot {
     std::vector<EventRow> events;
     std::vector<MetricRow> metrics;
     std::vector<StateRow> state;
+    KeySelection state_keys{};
     std::vector<ZoneRow> zones;
     std::vector<ServiceRow> services;
     std::vector<CheckRow> checks;

@@ -311,18 +311,24 @@ int on_filter(sqlite3_vtab_cursor* at, int number, const char*, int count, sqlit
     cursor.position = 0;
     cursor.is_found = false;
     cursor.end = module.shape->count(module.evaluation->snapshot());
-    // SQLite compares values of other types itself: it scans the table.
-    if (number == 0 || count == 0 || sqlite3_value_type(values[0]) != SQLITE_TEXT) {
-        return SQLITE_OK;
-    }
     const int column = number - 1;
+    // SQLite compares values of other types itself: it scans the table.
+    std::optional<std::string_view> text;
+    if (number != 0 && count != 0 && sqlite3_value_type(values[0]) == SQLITE_TEXT) {
+        const auto* const bytes = reinterpret_cast<const char*>(sqlite3_value_text(values[0]));
+        if (bytes == nullptr) return SQLITE_NOMEM;
+        text.emplace(bytes, static_cast<std::size_t>(sqlite3_value_bytes(values[0])));
+    }
+    if (module.shape->table == Table::state) {
+        const bool is_key =
+            text && kStateColumns.at(static_cast<std::size_t>(column)).kind == unique;
+        if (!module.evaluation->read_state(is_key ? text : std::nullopt)) return SQLITE_ABORT;
+    }
+    if (!text) return SQLITE_OK;
     const auto& index = module.evaluation->index(module.shape->table, column,
                                                  [&] { return make_index(module, column); });
-    const auto* const bytes = reinterpret_cast<const char*>(sqlite3_value_text(values[0]));
-    if (bytes == nullptr) return SQLITE_NOMEM;
-    const std::string_view text(bytes, static_cast<std::size_t>(sqlite3_value_bytes(values[0])));
     const auto found =
-        std::ranges::equal_range(index, text, {}, [](const auto& entry) { return entry.first; });
+        std::ranges::equal_range(index, *text, {}, [](const auto& entry) { return entry.first; });
     cursor.found = {found.begin(), found.end()};
     cursor.is_found = true;
     cursor.end = cursor.found.size();

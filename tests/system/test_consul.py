@@ -330,6 +330,25 @@ class Keys(Base):
         self.assertEqual(waiting.answer().status, 404)
         self.assertEqual(self.one.ok("state", "get", "app/visits").strip(), "1")
 
+    def test_folders_are_listed_whatever_the_number_of_their_keys(self):
+        many = [f"big/{index}" for index in range(10_001)]
+        keys = [".own", "a", "a/b", "a/b/c", "a0", "mixed/z", "ö/x", "ö/y",
+                *(f"f/{index}/{leaf}" for index in range(600) for leaf in "ab")]
+        for start in range(0, len(keys + many), 1024):
+            values = dict.fromkeys((keys + many)[start:start + 1024], "")
+            self.assertEqual(self.one.ask_overlay("POST", "/state", {"values": values}).status, 204)
+        self.one.ok("state", "count", "counters/a", "1")
+        self.one.ok("state", "count", "mixed/a", "1")
+        self.ask("PUT", "kv/a?flags=1", "")
+        self.assertEqual(self.get("kv/?keys&separator=/"),
+                         [".own", "a", "a/", "a0", "big/", "f/", "mixed/", "ö/"])
+        self.assertEqual(self.get("kv/a/?keys&separator=/"), ["a/b", "a/b/"])
+        self.assertEqual(self.get("kv/f/?keys&separator=/"),
+                         sorted(f"f/{index}/" for index in range(600)))
+        self.assertEqual(self.get("kv/.?keys&separator=n"), [".own"])
+        self.ask("DELETE", "kv/a/?recurse&separator=/")
+        self.get("kv/a/?keys", status=404)
+
     def test_flags_reach_other_hosts_and_end_with_their_value(self):
         two = self.start("two", *CONSUL, beside=self.one)
         self.ask("PUT", "kv/a?flags=42", "1")

@@ -28,6 +28,7 @@ std::uint64_t KeyIndexes::of_key(const std::string& key) const {
 }
 
 std::uint64_t KeyIndexes::of_prefix(const std::string& prefix) const {
+    if (prefix.empty()) return last_;
     std::uint64_t index = of_others_;
     for (auto each = changed_.lower_bound(prefix);
          each != changed_.end() && each->first.starts_with(prefix); ++each) {

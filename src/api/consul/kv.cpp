@@ -55,11 +55,18 @@ struct Errand : std::enable_shared_from_this<Errand> {
           index_if_empty(query.is_prefix() ? keys->of_empty_prefix() : index),
           reply(call.reply) {}
 
+    /// Empty unless the request lists folders.
+    [[nodiscard]] std::string separator() const {
+        if (!query.is_read() || !query.has("keys")) return {};
+        // Consul has always taken the wrong spelling too.
+        return query.value(query.has("separator") ? "separator" : "seperator");
+    }
+
     /// Collects the values that the request names.
     void collect(Then then, std::string after = {}) {
         // A key is the first of those that begin with it.
         control::ListState list{query.argument, std::move(after),
-                                query.is_prefix() ? kKeysReadAtOnce : 1};
+                                query.is_prefix() ? kKeysReadAtOnce : 1, separator()};
         control.on(
             overlay,
             [list](OverlayMap& map, control::Reply<KeyPairs> listed) {
@@ -126,9 +133,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
 
     /// Each up to the first separator behind the prefix, and once.
     [[nodiscard]] json::array names() const {
-        // Consul has always taken the wrong spelling too.
-        const std::string separator =
-            query.value(query.has("separator") ? "separator" : "seperator");
+        const std::string separator = this->separator();
         json::array list;
         for (const KeyPair& pair : values) {
             std::string_view name = pair.entry.key;

@@ -2,7 +2,8 @@
 
 namespace grapevine::daemon {
 
-void OverlayPump::snapshot(sql::TableSet, control::Reply<sql::Snapshot> reply) {
+void OverlayPump::snapshot(sql::TableSet, const sql::KeySelection&,
+                           control::Reply<sql::Snapshot> reply) {
     reply(std::unexpected(control::other_protocol(*this)));
 }
 

@@ -91,7 +91,8 @@ public:
     [[nodiscard]] virtual std::vector<KeyText> ring() const { return {}; }
     /// The rows of these tables, but for events, which the log has.
     /// Large tables are read in several turns, so their rows are not of one instant.
-    virtual void snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply);
+    virtual void snapshot(sql::TableSet tables, const sql::KeySelection& keys,
+                          control::Reply<sql::Snapshot> reply);
     /// Asks members; calls `take` on this thread, at the end of the overlay at the latest with the
     /// last item or a refusal. `ticket` is for `end_query`, and unique in the daemon.
     virtual void query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take);

@@ -543,14 +543,15 @@ Outcome<control::gossiperl::StatisticsView> Pump::statistics(const std::string& 
     return overlay::view_of(statistics_, loop_.now(), window);
 }
 
-void Pump::snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) {
+void Pump::snapshot(sql::TableSet tables, const sql::KeySelection& keys,
+                    control::Reply<sql::Snapshot> reply) {
     std::vector<sql::MetricRow> metrics;
     if (tables.has(sql::Table::metrics)) {
         for (auto& [name, value] : view().counters) {
             metrics.push_back({std::move(name), static_cast<std::int64_t>(value)});
         }
     }
-    parts_->snapshots.snapshot(tables, std::move(metrics), std::move(reply));
+    parts_->snapshots.snapshot(tables, keys, std::move(metrics), std::move(reply));
 }
 
 control::OverlayView Pump::view() const {

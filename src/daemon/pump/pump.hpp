@@ -71,7 +71,8 @@ public:
 
     void change(const control::OverlaySpec& before, const control::OverlaySpec& after) override;
     void relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets) override;
-    void snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) override;
+    void snapshot(sql::TableSet tables, const sql::KeySelection& keys,
+                  control::Reply<sql::Snapshot> reply) override;
     void leave(wire::Absence absence, std::function<void()> done) override;
     void hand_over(std::function<void()> done) override;
     void close_stream() override;

@@ -68,11 +68,8 @@ void SqlRunner::run(const std::string& overlay, control::Statement statement,
                                           const Outcome<sql::Engine::Checked>& checked) {
         count_statement(overlay, before, after);
         if (!checked) return answered(std::unexpected(checked.error()));
-        take_snapshot(overlay, checked->tables,
-                      [this, overlay, wanted, answered](Outcome<TakenSnapshot> rows) {
-                          if (!rows) return answered(std::unexpected(rows.error()));
-                          run_statement(overlay, wanted, std::move(*rows), answered);
-                      });
+        attempt(std::make_shared<const Job>(Job{overlay, wanted, checked->tables, answered}),
+                {.is_all = false});
     });
     user_thread_.post(
         [&loop = loop_, wanted, on_checked = std::move(on_checked)](sql::Engine& engine) mutable {
@@ -83,19 +80,27 @@ void SqlRunner::run(const std::string& overlay, control::Statement statement,
         });
 }
 
-void SqlRunner::run_statement(const std::string& overlay,
-                              std::shared_ptr<const control::Statement> wanted, TakenSnapshot rows,
-                              control::Reply<control::TableView> reply) {
+void SqlRunner::attempt(const std::shared_ptr<const Job>& job, sql::KeySelection keys) {
+    take_snapshot(job->overlay, job->tables, std::move(keys),
+                  [this, job](Outcome<TakenSnapshot> rows) {
+                      if (!rows) return job->reply(std::unexpected(rows.error()));
+                      run_statement(job, std::move(*rows));
+                  });
+}
+
+void SqlRunner::run_statement(const std::shared_ptr<const Job>& job, TakenSnapshot rows) {
     auto on_answer = lifetime_.guard(
-        [this, overlay, at = rows.at, reply = std::move(reply)](
+        [this, job, at = rows.at, is_first = rows.rows->state_keys.keys.empty()](
             const Counters& before, const Counters& after, Outcome<sql::Engine::Answer> answer) {
-            count_statement(overlay, before, after);
-            if (!answer) return reply(std::unexpected(answer.error()));
+            count_statement(job->overlay, before, after);
+            if (!answer) return job->reply(std::unexpected(answer.error()));
+            if (auto& keys = answer->needed_keys)
+                return attempt(job, is_first ? *std::move(keys) : sql::KeySelection());
             answer->table.age_ms =
                 std::chrono::duration_cast<std::chrono::milliseconds>(loop_.now() - at).count();
-            reply(std::move(answer->table));
+            job->reply(std::move(answer->table));
         });
-    user_thread_.post([&loop = loop_, wanted = std::move(wanted), rows = std::move(rows),
+    user_thread_.post([&loop = loop_, wanted = job->statement, rows = std::move(rows),
                        on_answer = std::move(on_answer)](sql::Engine& engine) mutable {
         const Counters before = engine.counters();
         rows.rows->arrange();
@@ -122,11 +127,12 @@ std::shared_ptr<AggregateKeeper> SqlRunner::make_aggregates(
     return std::make_shared<AggregateKeeper>(
         loop_, aggregate_thread_, std::make_unique<SharedDefinitions>(control_, overlay, log),
         lifetime_.guard([this, overlay](sql::TableSet tables, SnapshotDone done) {
-            take_snapshot(overlay, tables, std::move(done));
+            take_snapshot(overlay, tables, {}, std::move(done));
         }));
 }
 
-void SqlRunner::take_snapshot(const std::string& overlay, sql::TableSet tables, SnapshotDone done) {
+void SqlRunner::take_snapshot(const std::string& overlay, sql::TableSet tables,
+                              sql::KeySelection keys, SnapshotDone done) {
     const auto entry = overlays_.find_running(overlay);
     if (!entry) return done(std::unexpected(entry.error()));
     if (const auto view = control_.check_view(overlay); !view) {
@@ -134,8 +140,9 @@ void SqlRunner::take_snapshot(const std::string& overlay, sql::TableSet tables, 
     }
     control_.on(
         overlay,
-        [tables](control::Overlay& pump, control::Reply<sql::Snapshot> reply) {
-            static_cast<OverlayPump&>(pump).snapshot(tables, std::move(reply));
+        [tables, keys = std::move(keys)](control::Overlay& pump,
+                                         control::Reply<sql::Snapshot> reply) {
+            static_cast<OverlayPump&>(pump).snapshot(tables, keys, std::move(reply));
         },
         [this, tables, overlay, at = loop_.now(), log = (*entry)->log,
          done = std::move(done)](Outcome<sql::Snapshot> rows) {

@@ -19,6 +19,9 @@ namespace grapevine::daemon {
 /// the tables that the statement names, and runs it on a thread of its own. Lives on the thread of
 /// the API.
 ///
+/// A statement first runs without the keys of `state`, which shows the keys that it looks for. It
+/// then runs with these. Only one that scans the table, or needs yet other keys, gets all of them.
+///
 /// Bounds: kSqlQueueMax statements of users wait; further ones are refused.
 class SqlRunner {
 public:
@@ -38,12 +41,21 @@ public:
 private:
     using SnapshotDone = AggregateKeeper::SnapshotDone;
     using Counters = sql::Engine::Counters;
+    /// A checked statement of a user.
+    struct Job {
+        std::string overlay;
+        std::shared_ptr<const control::Statement> statement;
+        sql::TableSet tables;
+        std::function<void(Outcome<control::TableView>)> reply;
+    };
 
-    void take_snapshot(const std::string& overlay, sql::TableSet tables, SnapshotDone done);
+    void take_snapshot(const std::string& overlay, sql::TableSet tables, sql::KeySelection keys,
+                       SnapshotDone done);
     /// The rows that the pump does not have.
     void add_own_rows(const std::string& overlay, sql::TableSet tables, sql::Snapshot& rows) const;
-    void run_statement(const std::string& overlay, std::shared_ptr<const control::Statement> wanted,
-                       TakenSnapshot rows, control::Reply<control::TableView> reply);
+    /// Takes a snapshot with these keys of `state`, and runs the statement.
+    void attempt(const std::shared_ptr<const Job>& job, sql::KeySelection keys);
+    void run_statement(const std::shared_ptr<const Job>& job, TakenSnapshot rows);
     void count_statement(const std::string& overlay, const Counters& before, const Counters& after);
 
     runtime::Loop& loop_;

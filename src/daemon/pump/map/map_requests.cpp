@@ -53,9 +53,34 @@ control::StateEntryView view_of(protocol::StateEntry entry) {
     return view;
 }
 
+/// About the bytes that it takes to read it.
+std::size_t size_of(const protocol::StateEntry& entry) {
+    return entry.value.size() + entry.elements.size() * sizeof(std::string);
+}
+
 Refusal no_such_key() {
     return {Refusal::Code::not_found, "no such key in the shared map",
             "list them with: grapevine state list", "key"};
+}
+
+/// What hosts publish of their services is shown by commands of its own, and only there. Returns
+/// the prefix that hides a key in a list of `listed_prefix`, or nothing.
+std::string_view hiding_prefix(std::string_view key, std::string_view listed_prefix) {
+    for (const std::string_view each : {service::kPrefix, control::kReceiptPrefix}) {
+        if (key.starts_with(each) && !listed_prefix.starts_with(each)) return each;
+    }
+    return {};
+}
+
+/// The key after which a list goes on, to leave out the rest of the folder of this entry.
+std::string end_of_folder(const protocol::StateEntry& entry, const control::ListState& list) {
+    constexpr std::string_view kOwnPrefix = ".grapevine/";
+    const std::size_t end = entry.key.find(list.separator, list.prefix.size());
+    if (end == std::string::npos || entry.kind != protocol::CellKind::value) return {};
+    const std::string folder = entry.key.substr(0, end + list.separator.size());
+    const bool is_like_the_others =
+        folder.starts_with(kOwnPrefix) == entry.key.starts_with(kOwnPrefix);
+    return is_like_the_others ? folder + '\xff' : "";
 }
 
 std::string receipt_key_of(const control::CountState& wanted) {
@@ -275,28 +300,47 @@ control::LongTasks::Step MapRequests::map_reader(
     // A short list needs its keys, and one more to know whether it is complete.
     const std::size_t first_keys = std::min(wanted.limit + 1, kReadStepKeys);
     return [this, rest = std::move(wanted), take = std::move(take), keys = first_keys]() mutable {
-        // What hosts publish of their services is shown by commands of its own, and only there.
-        // Returns the prefix that hides a key, or nothing.
-        const auto hiding = [&](const std::string& key) {
-            for (const std::string_view each : {service::kPrefix, control::kReceiptPrefix}) {
-                if (key.starts_with(each) && !rest.prefix.starts_with(each)) return each;
-            }
-            return std::string_view();
-        };
         const Instant now = pump_.loop.now();
         pump_.sync_wall_clock(now);
-        auto page =
-            overlay_.node().state().list(overlay_.node().moment(now), rest.prefix, rest.after,
-                                         std::exchange(keys, kReadStepKeys), kReadStepBytes);
-        for (protocol::StateEntry& entry : page.entries) {
-            if (hiding(entry.key).empty() && !take(view_of(std::move(entry))))
-                return Progress::done;
+        const std::size_t step_keys = std::exchange(keys, kReadStepKeys);
+        // Each key can be the first of a large folder.
+        const std::size_t page_keys = rest.separator.empty() ? step_keys : 1;
+        std::size_t bytes = 0;
+        for (std::size_t read = 0; read < step_keys && bytes < kReadStepBytes; read += page_keys) {
+            auto page = overlay_.node().state().list(overlay_.node().moment(now), rest.prefix,
+                                                     rest.after, page_keys, kReadStepBytes);
+            rest.after = std::move(page.next);
+            for (protocol::StateEntry& entry : page.entries) {
+                bytes += size_of(entry);
+                if (!hiding_prefix(entry.key, rest.prefix).empty()) continue;
+                if (!rest.separator.empty() && !rest.after.empty())
+                    rest.after = std::max(rest.after, end_of_folder(entry, rest));
+                if (!take(view_of(std::move(entry)))) return Progress::done;
+            }
+            if (rest.after.empty()) return Progress::done;
+            // Skip the other hidden keys: they continue with a letter, a digit, '-' or '_'.
+            if (const auto prefix = hiding_prefix(rest.after, rest.prefix); !prefix.empty())
+                rest.after = std::max(rest.after, std::string(prefix) + '~');
         }
-        rest.after = std::move(page.next);
-        // Skip the other hidden keys: they continue with a letter, a digit, '-' or '_'.
-        if (const std::string_view prefix = hiding(rest.after); !prefix.empty())
-            rest.after = std::max(rest.after, std::string(prefix) + '~');
-        return rest.after.empty() ? Progress::done : Progress::more;
+        return Progress::more;
+    };
+}
+
+control::LongTasks::Step MapRequests::keys_reader(
+    std::vector<std::string> keys, std::function<bool(control::StateEntryView)> take) {
+    return [this, keys = std::move(keys), take = std::move(take), next = std::size_t{0}]() mutable {
+        const Instant now = pump_.loop.now();
+        pump_.sync_wall_clock(now);
+        const auto& node = overlay_.node();
+        for (std::size_t read = 0, bytes = 0; next < keys.size(); ++next, ++read) {
+            if (read == kReadStepKeys || bytes >= kReadStepBytes) return Progress::more;
+            if (!hiding_prefix(keys[next], {}).empty()) continue;
+            auto entry = node.state().find(node.moment(now), keys[next]);
+            if (!entry) continue;
+            bytes += size_of(*entry);
+            if (!take(view_of(*std::move(entry)))) break;
+        }
+        return Progress::done;
     };
 }
 

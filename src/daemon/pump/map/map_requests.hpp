@@ -49,6 +49,9 @@ public:
     /// Steps that pass entries of the shared map to `take`, until it returns false.
     control::LongTasks::Step map_reader(control::ListState wanted,
                                         std::function<bool(control::StateEntryView)> take);
+    /// The same for those of these keys that exist.
+    control::LongTasks::Step keys_reader(std::vector<std::string> keys,
+                                         std::function<bool(control::StateEntryView)> take);
 
     /// Serves copies on the TCP port of `bound`. Call once, before the overlay's first input.
     /// Returns the listener of the TCP port; null if the port was taken.

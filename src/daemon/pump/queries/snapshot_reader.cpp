@@ -78,19 +78,20 @@ void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snap
 }
 
 control::LongTasks::Step SnapshotReader::state_reader(const std::shared_ptr<sql::Snapshot>& rows) {
+    auto add_row = [rows, bytes = std::size_t{0}](const control::StateEntryView& entry) mutable {
+        if (rows->state.size() == kSqlStateMax || bytes >= kSqlStateBytesMax) {
+            rows->cut = fmt::format("only the first {} keys of state", rows->state.size());
+            return false;
+        }
+        bytes += entry.key.size() + entry.value.size();
+        sql::add_state_row(entry, *rows);
+        return true;
+    };
+    if (const sql::KeySelection& wanted = rows->state_keys; !wanted.is_all)
+        return map_.keys_reader({wanted.keys.begin(), wanted.keys.end()}, std::move(add_row));
     // Growing would move all rows in one turn.
     rows->state.reserve(std::min(kSqlStateMax, 2 * overlay_.node().state().cells().count()));
-    return map_.map_reader(
-        {"", "", kSqlStateMax},
-        [rows, bytes = std::size_t{0}](const control::StateEntryView& entry) mutable {
-            if (rows->state.size() == kSqlStateMax || bytes >= kSqlStateBytesMax) {
-                rows->cut = fmt::format("only the first {} keys of state", rows->state.size());
-                return false;
-            }
-            bytes += entry.key.size() + entry.value.size();
-            sql::add_state_row(entry, *rows);
-            return true;
-        });
+    return map_.map_reader({"", "", kSqlStateMax}, std::move(add_row));
 }
 
 void SnapshotReader::add_zones(sql::Snapshot& rows) const {
@@ -121,12 +122,14 @@ void SnapshotReader::add_zones(sql::Snapshot& rows) const {
     }
 }
 
-void SnapshotReader::snapshot(sql::TableSet tables, std::vector<sql::MetricRow> metrics,
+void SnapshotReader::snapshot(sql::TableSet tables, const sql::KeySelection& keys,
+                              std::vector<sql::MetricRow> metrics,
                               control::Reply<sql::Snapshot> reply) {
     using sql::Table;
     const auto rows = std::make_shared<sql::Snapshot>();
     if (tables.has(Table::zones)) add_zones(*rows);
     rows->metrics = std::move(metrics);
+    rows->state_keys = keys;
     std::deque<MemberId> ids;
     if (tables.has(Table::members) || tables.has(Table::labels) || tables.has(Table::records)) {
         ids = ids_of(overlay_.node().membership());

@@ -20,8 +20,8 @@ public:
 
     void list_members(control::Reply<std::vector<control::MemberView>> reply);
     /// The rows of `tables`, with these `metrics`. Events and services are not in it.
-    void snapshot(sql::TableSet tables, std::vector<sql::MetricRow> metrics,
-                  control::Reply<sql::Snapshot> reply);
+    void snapshot(sql::TableSet tables, const sql::KeySelection& keys,
+                  std::vector<sql::MetricRow> metrics, control::Reply<sql::Snapshot> reply);
 
     /// The pump reports the changes of records here.
     [[nodiscard]] RecordAges& record_ages() { return record_ages_; }

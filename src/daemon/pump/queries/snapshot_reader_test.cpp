@@ -16,7 +16,7 @@ protected:
         for (const sql::Table table : wanted) tables.add(table);
         sql::Snapshot rows;
         bool is_read = false;
-        pump_->snapshot(tables, [&](Outcome<sql::Snapshot> snapshot) {
+        pump_->snapshot(tables, {}, [&](Outcome<sql::Snapshot> snapshot) {
             rows = std::move(snapshot).value();
             is_read = true;
         });
