@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -91,9 +92,12 @@ public:
     virtual bool write(std::string_view message) = 0;
     [[nodiscard]] virtual std::size_t pending_bytes() const = 0;
     virtual void on_drained(std::function<void()> wake) = 0;
-    /// Calls `take` for each received text message, in order. Earlier messages are kept for it.
-    /// This call itself does not call `take`.
-    virtual void on_message(std::function<void(std::string message)> take) = 0;
+    /// Calls `take` with the text messages that have arrived together, in order: at most 128, with
+    /// 32 KiB before the last. Earlier messages are kept for it. This call does not call `take`.
+    using MessageHandler = std::function<void(std::span<const std::string> messages)>;
+    virtual void on_messages(MessageHandler take) = 0;
+    /// Meanwhile further messages wait at the client, except for those of one more call.
+    virtual void pause_reading(bool is_paused) = 0;
     /// Sends the pending messages, then a close frame with this status (RFC 6455, section 7.4).
     virtual void close(std::uint16_t status, std::string_view reason) = 0;
     virtual void on_closed(std::function<void()> gone) = 0;

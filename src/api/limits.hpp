@@ -48,7 +48,7 @@ inline constexpr std::size_t kSocketMessageBytesMax = kRequestBodyBytesMax;
 /// At the limit: refused.
 inline constexpr std::size_t kSocketSubscriptionsMax = 16;
 /// Publishes of one WebSocket that are not yet answered.
-/// At the limit: refused.
+/// At the limit: further messages wait at the client.
 inline constexpr std::size_t kSocketPublishesMax = 256;
 /// The name that a client gives to a request or subscription.
 /// At the limit: refused.

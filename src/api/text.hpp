@@ -12,6 +12,7 @@
 
 #include "api/limits.hpp"
 #include "base/error.hpp"
+#include "base/text/buffer.hpp"
 #include "client/cursor.hpp"
 
 // Reads request lines and headers, strictly: refuses text that two readers could understand
@@ -72,6 +73,5 @@ struct Target {
 
 using client::Cursor;
 using client::parse_cursor;
-using client::release_if_large;
 
 }  // namespace grapevine::api

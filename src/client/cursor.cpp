@@ -17,12 +17,6 @@ void append_cursor(std::string& text, std::string_view life, std::uint64_t offse
     ((text += life) += '-').append(number.data(), number.size());
 }
 
-void release_if_large(std::string& text) {
-    constexpr std::size_t kKeptBytesMax = 4096;
-    text.clear();
-    if (text.capacity() > kKeptBytesMax) text.shrink_to_fit();
-}
-
 Outcome<Cursor> parse_cursor(std::string_view text, std::string_view field) {
     const std::size_t dash = text.rfind('-');
     const std::string_view digits = dash == std::string_view::npos ? "" : text.substr(dash + 1);

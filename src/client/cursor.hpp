@@ -16,8 +16,6 @@ struct Cursor {
 
 [[nodiscard]] std::string to_string(const Cursor& cursor);
 void append_cursor(std::string& text, std::string_view life, std::uint64_t offset);
-/// Empties a buffer that is used again. A stream that waits must not keep the room of a large item.
-void release_if_large(std::string& text);
 [[nodiscard]] Outcome<Cursor> parse_cursor(std::string_view text, std::string_view field);
 
 }  // namespace grapevine::client

@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/overloaded.hpp"
 #include "base/topics.hpp"
 #include "client/event_run.hpp"
 #include "client/packed_change.hpp"
@@ -100,20 +99,10 @@ bool passes(const Bytes& change, const control::Log::Filter& filter, bool /*has_
 
 bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filter& filter,
             bool has_topics) {
-    return std::visit(
-        Overloaded{[&](const LogItem::Event& event) {
-                       return has_topics && (event.is_run() || has_topic(filter, event.topic()));
-                   },
-                   [&](const LogItem::Gap&) { return has_topics; },
-                   [&](const LogItem::Record&) { return filter.with_records; },
-                   [&](const LogItem::StateReload&) { return !filter.state_prefixes.empty(); },
-                   [&](const LogItem::State& state) {
-                       return std::ranges::any_of(filter.state_prefixes, [&](const auto& prefix) {
-                           return state.key.starts_with(prefix);
-                       });
-                   },
-                   [&](const auto& /*about members*/) { return filter.with_members; }},
-        item->what);
+    if (const auto* const event = std::get_if<LogItem::Event>(&item->what))
+        return has_topics && (event->is_run() || has_topic(filter, event->topic()));
+    return std::holds_alternative<LogItem::Gap>(item->what) ? has_topics
+                                                            : wants_change(filter, *item);
 }
 
 }  // namespace
@@ -159,6 +148,7 @@ void EventLog::append(Instant now, std::span<LogItem> items,
 }
 
 void EventLog::add(Instant now, std::size_t cost, LogItem& item) {
+    followers_.announce(item);
     item.offset = std::exchange(next_, next_ + count_of(item));
     tails_.add(item);
     bytes_ += cost;
@@ -189,6 +179,7 @@ EventLog::Item EventLog::copy_of_event(const LogItem& item) {
 }
 
 void EventLog::lose(std::uint64_t count) {
+    followers_.announce_loss();
     while (!protected_.empty()) drop_protected();
     while (!items_.empty()) drop_oldest();
     next_ += count;
@@ -206,6 +197,7 @@ void EventLog::wake_readers(const std::function<bool()>& is_time_over) {
         if (const auto wake = wakes_[index].lock()) (*wake)();
     }
     --waking_depth_;
+    followers_.wake(is_time_over);
 }
 
 void EventLog::expire(Instant now) {

@@ -14,6 +14,7 @@
 
 #include "base/containers/sliding_queue.hpp"
 #include "base/time.hpp"
+#include "client/followers.hpp"
 #include "client/stream_tails.hpp"
 #include "client/subscriber_losses.hpp"
 #include "control/control.hpp"
@@ -94,6 +95,14 @@ public:
     [[nodiscard]] std::optional<Instant> appended_at(std::uint64_t offset) const override;
     /// `wake` may read, append, and create or destroy handles.
     [[nodiscard]] std::shared_ptr<void> on_append(std::function<void()> wake) override;
+    [[nodiscard]] std::shared_ptr<Follower> follow(Follower wanted) override {
+        return followers_.add(std::move(wanted));
+    }
+    void begin_idle(Follower& follower) override { followers_.begin_idle(follower); }
+    void expect_gaps(const std::function<bool(const control::EventId&)>& is_behind) override {
+        tails_.expect_gaps(is_behind);
+    }
+    void catch_up(Follower& follower) const override { followers_.catch_up(follower); }
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
     /// The topics of all readers, each pattern once, in order.
     [[nodiscard]] std::vector<std::string> wanted() const;
@@ -108,9 +117,9 @@ public:
     /// not append, or create or destroy handles.
     void on_want(std::function<void()> changed) { readers_->changed = std::move(changed); }
 
-    /// Of those that an append wakes, or of their topics: one can have many subscriptions.
-    [[nodiscard]] std::size_t reader_count() const {
-        return std::max(wakes_.size(), readers_->topics.size());
+    /// About how many readers an event of this topic wakes.
+    [[nodiscard]] std::size_t reader_count(std::string_view topic) const {
+        return std::max(wakes_.size(), followers_.count_of_topic(topic));
     }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] std::size_t count() const { return protected_.size() + items_.size(); }
@@ -166,6 +175,7 @@ private:
     std::vector<Item> spare_;  ///< Dropped events that no reader holds: kSpareEventsMax.
     StreamTails tails_;
     SubscriberLosses losses_;
+    Followers followers_{next_, tails_, losses_};
     std::uint64_t events_whole_from_ = 1;
     std::uint64_t overrun_count_ = 0;
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;

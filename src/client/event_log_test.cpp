@@ -247,8 +247,6 @@ TEST(EventLog, a_waking_ends_when_its_time_is_over_and_can_be_repeated) {
     EXPECT_EQ(woken, "a");
     log.wake_readers();
     EXPECT_EQ(woken, "aab");
-    const auto topics = log.want({"x", "x", "y"});
-    EXPECT_EQ(log.reader_count(), 3U);
 }
 
 TEST(EventLog, knows_what_its_readers_want_as_long_as_they_read) {

@@ -97,7 +97,27 @@ void LogReader::skip_to(std::uint64_t offset) {
     }
 }
 
+void LogReader::wake_with(std::function<void()> wake) {
+    control::Log::Filter filter = filter_;
+    filter.topics = backlog_->topics;
+    follower_ = log_->follow({.filter = std::move(filter),
+                              .wake = std::move(wake),
+                              .backlog = backlog_,
+                              .has_sequences = !topics_.is_empty()});
+}
+
+void LogReader::catch_up() {
+    if (!follower_) return;
+    log_->catch_up(*follower_);
+    cursor_.at.offset = std::max(offset(), follower_->offset);
+    for (const control::EventId& id : follower_->passed) {
+        if (cursor_.pass(id) < id.sequence) cursor_.hold_back(id);
+    }
+    follower_->passed.clear();
+}
+
 bool LogReader::read(std::size_t items_max, std::size_t bytes_max, Sink& sink) {
+    catch_up();
     sink_ = &sink;
     has_items_ = false;
     if (std::exchange(has_lost_position_, false)) resume();
@@ -112,7 +132,17 @@ bool LogReader::read(std::size_t items_max, std::size_t bytes_max, Sink& sink) {
     }
     sink_ = nullptr;
     backlog_->offset = offset();
+    if (follower_ && is_at_end()) begin_idle();
     return has_items_;
+}
+
+void LogReader::begin_idle() {
+    log_->begin_idle(*follower_);
+    if (!std::exchange(may_be_behind_, false) || topics_.is_empty()) return;
+    log_->expect_gaps([this](const control::EventId& last) {
+        const std::uint64_t passed = cursor_.passed(last);
+        return passed == 0 ? unmet_.contains({last.publisher, last.epoch}) : passed < last.sequence;
+    });
 }
 
 void LogReader::resume() {
@@ -129,6 +159,7 @@ void LogReader::resume() {
 void LogReader::take_overrun() {
     const bool is_covered = !topics_.is_empty() && offset() >= log_->events_whole_from();
     if (!is_covered) log_->note_overrun(page_.missed);
+    may_be_behind_ = true;
     if (!is_covered && !topics_.is_empty()) {
         for (const control::Log::StreamTail& tail : log_->tails()) {
             if (tail.first_offset >= offset() && tail.dropped >= tail.first &&

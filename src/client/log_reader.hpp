@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -82,6 +83,11 @@ public:
     /// The application has taken the items before this position.
     void read_to(const Cursor& position);
 
+    /// Calls `wake` when the log has something for this reader. It then need not read other items,
+    /// and its position moves over them at the next `read` or `catch_up`.
+    void wake_with(std::function<void()> wake);
+    void catch_up();
+
     /// Gives `sink` the next items, out of at most `items_max` and about `bytes_max` of the log.
     /// False if there was none.
     bool read(std::size_t items_max, std::size_t bytes_max, Sink& sink);
@@ -100,6 +106,7 @@ private:
 
     [[nodiscard]] bool has_sequences() const { return memory_ == Memory::sequences; }
     void skip_to(std::uint64_t offset);
+    void begin_idle();
     void resume();
     void take_overrun();
     void pass_dropped_streams();
@@ -121,6 +128,7 @@ private:
     std::shared_ptr<control::Log> log_;
     std::shared_ptr<void> interest_;
     std::shared_ptr<control::Backlog> backlog_;
+    std::shared_ptr<control::Log::Follower> follower_;
     Memory memory_;
     control::Log::Filter filter_;  ///< With sequences, of all topics: they count over all of them.
     TopicFilter topics_;           ///< Only with sequences.
@@ -129,6 +137,8 @@ private:
     /// and epoch. The cursor does not name them yet. At most kCursorStreamsMax.
     std::map<std::pair<std::string, std::uint32_t>, std::uint64_t> unmet_;
     bool has_lost_position_ = false;
+    /// After its start or an overrun, its sequence in a stream can be below the log's last one.
+    bool may_be_behind_ = true;
     Position position_ = Position::told;
     Instant began_at_ = Instant::min();  ///< If it began "now".
     Instant noticed_until_;              ///< Marks of earlier events need no notice.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/text.hpp"
+#include "base/text/buffer.hpp"
 #include "client/limits.hpp"
 
 namespace grapevine::client {

@@ -34,8 +34,13 @@ std::optional<StreamPlace> place_of(const control::LogItem& item) {
 void StreamTails::add(control::LogItem& item) {
     const auto place = place_of(item);
     if (!place) return;
-    const auto known = tails_.find(place->stream);
-    Tail& tail = known != tails_.end() ? known->second : tails_[place->stream];
+    auto known = tails_.find(place->stream);
+    if (known == tails_.end()) {
+        known = tails_.try_emplace(place->stream).first;
+        known->second.place = recent_.emplace(recent_.end(), &known->first, &known->second);
+    }
+    Tail& tail = known->second;
+    recent_.splice(recent_.end(), recent_, tail.place);
     auto* const gap = std::get_if<control::LogItem::Gap>(&item.what);
     if (gap != nullptr && gap->kind != control::LogItem::Gap::Kind::lost)
         gap->first = tail.last + 1;
@@ -43,6 +48,7 @@ void StreamTails::add(control::LogItem& item) {
         tail.first = place->sequence + 1 - count_of(item);
         tail.first_offset = item.offset;
     }
+    if (gap == nullptr) tail.is_gap_expected = false;
     tail.last = std::max(tail.last, place->sequence);
     tail.offset = item.offset + count_of(item) - 1;
     tail.seen_at = item.seen_at;
@@ -51,12 +57,10 @@ void StreamTails::add(control::LogItem& item) {
 }
 
 void StreamTails::forget_idle() {
-    std::vector<std::uint64_t> offsets;
-    offsets.reserve(tails_.size());
-    for (const auto& [stream, tail] : tails_) offsets.push_back(tail.offset);
-    const auto first_kept = offsets.begin() + kCursorStreamsMax / 4;
-    std::ranges::nth_element(offsets, first_kept);
-    std::erase_if(tails_, [&](const auto& each) { return each.second.offset < *first_kept; });
+    for (std::size_t count = 0; count < kCursorStreamsMax / 4; ++count) {
+        tails_.erase(tails_.find(*recent_.front().first));
+        recent_.pop_front();
+    }
 }
 
 void StreamTails::drop(const control::LogItem& item) {
@@ -97,6 +101,29 @@ std::vector<control::Log::StreamTail> StreamTails::list() const {
                            tail.first_offset});
     }
     return all;
+}
+
+void StreamTails::append_since(std::uint64_t offset,
+                               std::vector<control::EventId>& last_events) const {
+    for (auto each = recent_.rbegin(); each != recent_.rend() && each->second->offset >= offset;
+         ++each) {
+        const auto& [epoch, publisher, channel] = *each->first;
+        last_events.push_back({publisher, epoch, each->second->last, channel});
+    }
+}
+
+bool StreamTails::is_continued_by(const control::LogItem::Event& run) const {
+    if (run.epoch == 0) return true;
+    const auto known = tails_.find(std::tie(run.epoch, run.publisher, run.channel));
+    return known != tails_.end() && known->second.last + 1 == run.sequence &&
+           !known->second.is_gap_expected;
+}
+
+void StreamTails::expect_gaps(const std::function<bool(const control::EventId&)>& is_behind) {
+    for (auto& [stream, tail] : tails_) {
+        const auto& [epoch, publisher, channel] = stream;
+        tail.is_gap_expected |= is_behind({publisher, epoch, tail.last, channel});
+    }
 }
 
 }  // namespace grapevine::client

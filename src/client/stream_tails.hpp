@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <string>
 #include <tuple>
@@ -17,6 +18,10 @@ namespace grapevine::client {
 /// Memory: kCursorStreamsMax streams.
 class StreamTails {
 public:
+    StreamTails() = default;
+    StreamTails(const StreamTails&) = delete;
+    StreamTails& operator=(const StreamTails&) = delete;
+
     /// The item has its offset. A mark gets the first sequence that is new here.
     void add(control::LogItem& item);
     void drop(const control::LogItem& item);
@@ -26,8 +31,19 @@ public:
     void remove_repeats(control::LogItem& item) const;
     /// Those of channel 0. Other channels pause while nobody reads them.
     [[nodiscard]] std::vector<control::Log::StreamTail> list() const;
+    /// Appends the last event of each stream that has an item at or after `offset`. It takes a time
+    /// that grows only with their number.
+    void append_since(std::uint64_t offset, std::vector<control::EventId>& last_events) const;
+    /// Whether no reader at the end of the log can find a gap before these events.
+    [[nodiscard]] bool is_continued_by(const control::LogItem::Event& run) const;
+    /// See control::Log.
+    void expect_gaps(const std::function<bool(const control::EventId&)>& is_behind);
 
 private:
+    struct Tail;
+    /// Epoch, publisher and channel.
+    using Name = std::tuple<std::uint32_t, std::string, std::uint32_t>;
+    using Recent = std::list<std::pair<const Name*, const Tail*>>;
     struct Tail {
         std::uint64_t last = 0;
         std::uint64_t offset = 0;
@@ -36,12 +52,14 @@ private:
         bool is_broken = false;
         std::uint64_t first = 0;
         std::uint64_t first_offset = 0;
+        bool is_gap_expected = false;  ///< By a reader that is behind `last`.
+        Recent::iterator place;
     };
 
     void forget_idle();
 
-    /// By epoch, publisher and channel.
-    std::map<std::tuple<std::uint32_t, std::string, std::uint32_t>, Tail, std::less<>> tails_;
+    std::map<Name, Tail, std::less<>> tails_;
+    Recent recent_;  ///< All of `tails_`, by offset.
 };
 
 }  // namespace grapevine::client

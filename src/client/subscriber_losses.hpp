@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -23,6 +24,8 @@ namespace grapevine::client {
 class SubscriberLosses {
 public:
     void watch(const std::shared_ptr<control::Backlog>& backlog);
+    /// A subscription that was idle has this item to read.
+    void expect_unread(std::uint64_t offset) { slowest_ = std::min(slowest_, offset); }
     /// Whether a subscription may not have read the item before `end`.
     [[nodiscard]] bool may_be_unread(std::uint64_t end) const { return end > slowest_; }
     /// `offset` is that of the run's first event.

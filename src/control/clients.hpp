@@ -26,6 +26,9 @@ struct ClientProgram {
 /// How far one subscription has read a log, and what it has lost. Its reader moves `offset`, and
 /// the log counts. So a loss is known while the program is still stuck.
 struct Backlog {
+    /// The `offset` while nothing in the log concerns the subscription.
+    static constexpr std::uint64_t kIdle = UINT64_MAX;
+
     ClientProgram program{};
     std::vector<std::string> topics{};
     std::vector<std::string> prefixes{};  ///< The prefixes of the keys that it follows.

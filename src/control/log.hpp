@@ -126,6 +126,23 @@ public:
         std::uint64_t first = 0;         ///< The sequence of the first event that this log has had.
         std::uint64_t first_offset = 0;  ///< The offset of that event; 0 without one.
     };
+    /// A reader that is woken only for the items that concern it. It is *idle* from `begin_idle`
+    /// until the next such item. Meanwhile the log moves its position, so it cannot fall behind.
+    struct Follower {
+        Filter filter;
+        std::function<void()> wake;          ///< May read, append, and create or destroy followers.
+        std::shared_ptr<Backlog> backlog{};  ///< May be null.
+        bool has_sequences = false;          ///< It counts the events of all topics.
+
+        // The log writes the rest.
+        std::uint64_t offset = 0;  ///< It has read the items before, or need not read them.
+        /// With sequences: the last event of each stream among the items that it need not read.
+        /// The reader empties this list.
+        std::vector<EventId> passed{};
+        bool is_idle = false;
+        bool is_due = false;  ///< It waits for its `wake`.
+        std::weak_ptr<Follower> self{};
+    };
 
     virtual ~Log() = default;
     /// Items at or after `offset` that pass, at most `items_max` and about `bytes_max`.
@@ -159,6 +176,15 @@ public:
     }
     /// Calls `wake` (on this thread) after items were appended, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> on_append(std::function<void()> wake) = 0;
+    /// The follower ends with the last pointer, which must not outlive the log.
+    [[nodiscard]] virtual std::shared_ptr<Follower> follow(Follower wanted) = 0;
+    /// The follower has read the whole log.
+    virtual void begin_idle(Follower& follower) = 0;
+    /// `is_behind` gets the last event of each stream. Where it is true, the next event concerns
+    /// all followers with sequences, because it shows a gap to one of them.
+    virtual void expect_gaps(const std::function<bool(const EventId&)>& /*is_behind*/) {}
+    /// Brings `offset` and `passed` of an idle follower up to date.
+    virtual void catch_up(Follower& follower) const = 0;
     /// Declares a reader of events of these topics until the handle is destroyed. Events that are
     /// sent to subscribers only come here while there is such a reader.
     [[nodiscard]] virtual std::shared_ptr<void> want(const std::vector<std::string>& topics) {

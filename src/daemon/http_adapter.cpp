@@ -66,10 +66,9 @@ public:
 class Socket final : public Adapted<api::SocketSink, runtime::WebSocket> {
 public:
     using Adapted::Adapted;
-    bool write(std::string_view message) override { return stream().send(std::string(message)); }
-    void on_message(std::function<void(std::string)> take) override {
-        stream().on_message(std::move(take));
-    }
+    bool write(std::string_view message) override { return stream().send(message); }
+    void on_messages(MessageHandler take) override { stream().on_messages(std::move(take)); }
+    void pause_reading(bool is_paused) override { stream().pause_reading(is_paused); }
     void close(std::uint16_t status, std::string_view reason) override {
         stream().close(status, reason);
         report_end();

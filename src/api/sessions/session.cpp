@@ -20,16 +20,22 @@ Session::Session(control::Control& control, std::shared_ptr<control::Log> log, s
       control_(control),
       log_(std::move(log)) {}
 
-void Session::start() {
-    // The log wakes all its readers in one turn, also for a change of a service. Lookups leave
-    // that change to the lists, which wake their readers a few at a time.
-    append_handle_ = log_->on_append([weak = weak_from_this(), this] {
+std::function<void()> Session::log_waker() {
+    return [weak = weak_from_this(), this] {
         const auto self = weak.lock();
         if (!self) return;
         const bool before = std::exchange(is_woken_by_log_, true);
         pump();
         is_woken_by_log_ = before;
-    });
+    };
+}
+
+void Session::start() {
+    // Parts that wait for a complete view wait for changes of members and services. The log wakes
+    // all sessions in one turn, so the other lookups leave such a change to the lists, which wake
+    // their readers a few at a time.
+    follower_ = log_->follow(
+        {.filter = {.topics = {}, .with_members = true, .services = {"*"}}, .wake = log_waker()});
     connect();
     // Not in `on_closed`: a failed write calls that too, and the part that writes must outlive it.
     sink().on_closed([weak = weak_from_this(), this] {

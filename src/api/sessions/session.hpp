@@ -66,6 +66,8 @@ public:
     void start();
 
     [[nodiscard]] const std::shared_ptr<control::Log>& log() const { return log_; }
+    /// The `wake` of a part that follows the log. It may outlive the session.
+    [[nodiscard]] std::function<void()> log_waker();
     [[nodiscard]] bool holds(std::string_view instance) const;
 
     [[nodiscard]] bool has_part(const std::string& name) const { return parts_.contains(name); }
@@ -100,7 +102,7 @@ private:
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
-    std::shared_ptr<void> append_handle_;
+    std::shared_ptr<control::Log::Follower> follower_;
     std::map<std::string, std::shared_ptr<SessionPart>> parts_;
     std::int64_t heartbeats_ = 0;
     bool is_woken_by_log_ = false;

@@ -75,10 +75,11 @@ SessionKeys::SessionKeys(control::Control& control, std::shared_ptr<control::Ser
       log_(session.log()),
       overlay_(session.overlay()),
       part_(std::move(part)),
+      follower_(log_->follow({.filter = {.topics = {}, .state_prefixes = {std::move(prefix)}},
+                              .wake = session.log_waker()})),
       wake_(session.waker()),
-      change_handle_(services_->on_change(kAbsentService, wake_)),
-      offset_(log_->next()) {
-    filter_.state_prefixes.push_back(std::move(prefix));
+      change_handle_(services_->on_change(kAbsentService, wake_)) {
+    log_->begin_idle(*follower_);
 }
 
 void SessionKeys::read(std::string& items, std::size_t /*bytes_max*/) {
@@ -117,8 +118,11 @@ Outcome<void> SessionKeys::check_complete() const {
 
 std::optional<std::set<std::string>> SessionKeys::changed_keys() {
     std::set<std::string> keys;
-    for (std::uint64_t at = std::exchange(offset_, log_->next()); at < offset_;) {
-        const auto page = log_->read(at, filter_, kPageItemsMax, kPageBytesMax);
+    log_->catch_up(*follower_);
+    std::uint64_t at = follower_->offset;
+    log_->begin_idle(*follower_);
+    while (at < log_->next()) {
+        const auto page = log_->read(at, follower_->filter, kPageItemsMax, kPageBytesMax);
         if (page.missed > 0) return std::nullopt;
         for (const auto& item : page.items) {
             const auto* const state = std::get_if<control::LogItem::State>(&item->what);
@@ -144,7 +148,7 @@ void SessionKeys::begin_reading() {
     copy_ = Copy::outdated;
     sizes_.clear();
     bytes_ = 0;
-    reading_ = KeyReading::of_prefix(filter_.state_prefixes.front());
+    reading_ = KeyReading::of_prefix(prefix());
 }
 
 void SessionKeys::ask(KeyReading::Question question) {
@@ -182,9 +186,9 @@ std::string SessionKeys::item_of(const KeyReading& reading) {
     }
     if (reading.is_over_limit() || sizes_.size() > kFollowedKeysMax || bytes_ > kFollowedBytesMax) {
         copy_ = Copy::over_limit;
-        too_large_handle_ = log_->declare_too_large(filter_.state_prefixes.front());
+        too_large_handle_ = log_->declare_too_large(prefix());
         sizes_.clear();
-        return stale_item(too_much_to_follow(filter_.state_prefixes.front()));
+        return stale_item(too_much_to_follow(prefix()));
     }
     copy_ = Copy::current;
     too_large_handle_.reset();

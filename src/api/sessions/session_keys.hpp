@@ -30,14 +30,15 @@ public:
 
     void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { may_count_again_ = true; }
-    [[nodiscard]] std::optional<std::string> followed_prefix() const override {
-        return filter_.state_prefixes.front();
-    }
+    [[nodiscard]] std::optional<std::string> followed_prefix() const override { return prefix(); }
 
 private:
     /// What the client has.
     enum class Copy : std::uint8_t { outdated, current, over_limit };
 
+    [[nodiscard]] const std::string& prefix() const {
+        return follower_->filter.state_prefixes.front();
+    }
     [[nodiscard]] Outcome<void> check_complete() const;
     /// Reads the log to its end. Nothing if the changes are unknown, or too many to name.
     [[nodiscard]] std::optional<std::set<std::string>> changed_keys();
@@ -52,11 +53,10 @@ private:
     std::shared_ptr<control::Log> log_;
     std::string overlay_;
     std::string part_;
-    control::Log::Filter filter_;  ///< Has the one prefix.
+    std::shared_ptr<control::Log::Follower> follower_;
     std::function<void()> wake_;
     std::shared_ptr<void> change_handle_;
     std::shared_ptr<void> too_large_handle_;  ///< For the condition `prefix_too_large`.
-    std::uint64_t offset_;
     Copy copy_ = Copy::outdated;
     /// Too many keys are counted once in each `kHeartbeatPeriod`, however often they change.
     bool may_count_again_ = true;

@@ -86,8 +86,14 @@ void SessionSubscription::read(std::string& items, std::size_t bytes_max) {
     items_.swap(items);
 }
 
+void SessionSubscription::advance() {
+    reader_.catch_up();
+    is_position_due_ = reader_.offset() != reported_offset_;
+}
+
 /// Otherwise the last events of other topics could look lost after the restart.
 std::string SessionSubscription::last_items() {
+    reader_.catch_up();
     return reader_.has_untold_sequences() && sent_bytes_ < window_bytes_ ? position("position")
                                                                          : "";
 }

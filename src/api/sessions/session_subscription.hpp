@@ -35,13 +35,14 @@ public:
         reader_.account(std::move(program), earlier);
     }
     void expect_progress(const control::Backlog* earlier) { reader_.expect_progress(earlier); }
+    void wake_with(std::function<void()> wake) { reader_.wake_with(std::move(wake)); }
     void read_to(const client::Cursor& position) override { reader_.read_to(position); }
     [[nodiscard]] std::shared_ptr<const control::Backlog> backlog() const override {
         return reader_.backlog();
     }
     [[nodiscard]] std::string cursor() const { return reader_.cursor(); }
     void read(std::string& items, std::size_t bytes_max) override;
-    void advance() override { is_position_due_ = reader_.offset() != reported_offset_; }
+    void advance() override;
     [[nodiscard]] std::string last_items() override;
 
 private:

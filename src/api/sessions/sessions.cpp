@@ -241,6 +241,7 @@ Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) 
     const control::Backlog* const earlier = session->backlog_of(call.path_value("part"));
     part->account(session->program, earlier);
     if (reports_progress) part->expect_progress(earlier);
+    part->wake_with(session->log_waker());
     SubscriptionStart start{part->cursor()};
     session->put(call.path_value("part"), part);
     return start;

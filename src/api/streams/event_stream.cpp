@@ -1,7 +1,6 @@
 #include "api/streams/event_stream.hpp"
 
 #include <boost/json.hpp>
-#include <cassert>
 #include <fmt/core.h>
 
 namespace grapevine::api {
@@ -25,10 +24,9 @@ EventStream::EventStream(control::Control& control, std::shared_ptr<control::Log
       feed_(std::move(feed)) {}
 
 void EventStream::start() {
-    assert(!append_handle_);
     connect();
     feed_.account(program);
-    append_handle_ = log_->on_append(waker());
+    feed_.wake_with(waker());
     write(fmt::format("retry: {}\nid: {}\n\n", kRetryMs, feed_.cursor()));
     pump();
 }
@@ -51,6 +49,7 @@ void EventStream::advance() {
         end("overlay_removed");
         return;
     }
+    feed_.catch_up();
     keep_alive(fmt::format(": heartbeat\nid: {}\n\n", feed_.cursor()));
 }
 

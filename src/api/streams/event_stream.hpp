@@ -48,7 +48,6 @@ private:
     std::shared_ptr<control::Log> log_;
     Feed feed_;
     std::string text_;  ///< Of the items of one read.
-    std::shared_ptr<void> append_handle_;
     control::ServiceReaders::Attachment attachment_;
     /// By name and evicted host. Sent when the reader has all that the log had before.
     std::map<std::pair<std::string, MemberId>, control::ListDemand> demands_;

@@ -32,6 +32,8 @@ public:
 
     /// See client::LogReader.
     void account(control::ClientProgram program) { reader_.account(std::move(program)); }
+    void wake_with(std::function<void()> wake) { reader_.wake_with(std::move(wake)); }
+    void catch_up() { reader_.catch_up(); }
     [[nodiscard]] const control::Backlog& backlog() const { return *reader_.backlog(); }
 
     /// The next items: at most `items_max` of the log, and one `missed`.

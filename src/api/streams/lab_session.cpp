@@ -39,8 +39,10 @@ void LabSession::start(std::unique_ptr<control::LabDesk> desk, std::shared_ptr<S
     outlet_->sink().on_closed([self] {
         if (const auto session = self()) session->finish();
     });
-    outlet_->sink().on_message([self](const std::string& message) {
-        if (const auto session = self()) session->take(message);
+    outlet_->sink().on_messages([self](std::span<const std::string> messages) {
+        for (const std::string& message : messages) {
+            if (const auto session = self()) session->take(message);
+        }
     });
 }
 

@@ -157,7 +157,7 @@ std::string encode_unsubscribed(std::string_view id) {
 }
 
 std::string encode_published(std::string_view id, const control::PublishReceipt& receipt) {
-    return encode(SocketReply{.type = "published", .id = id, .receipt = receipt});
+    return encode_entry(SocketReply{.type = "published", .id = id, .receipt = receipt});
 }
 
 std::string encode_error(std::string_view id, std::string_view problem) {

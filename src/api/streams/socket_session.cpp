@@ -1,13 +1,13 @@
 #include "api/streams/socket_session.hpp"
 
 #include <algorithm>
-#include <cassert>
 #include <fmt/core.h>
 #include <utility>
 #include <variant>
 
 #include "api/json/encode.hpp"
 #include "api/limits.hpp"
+#include "base/event_batch.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -25,12 +25,9 @@ SocketSession::SocketSession(control::Control& control, std::shared_ptr<control:
       caller_(std::move(caller)) {}
 
 void SocketSession::start() {
-    assert(!append_handle_);
     connect();
-    append_handle_ = log_->on_append(waker());
-    sink().on_message([weak = weak_from_this()](const std::string& message) {
-        const auto self = weak.lock();
-        if (self) static_cast<SocketSession&>(*self).take(message);
+    sink().on_messages([weak = weak_from_this(), this](std::span<const std::string> messages) {
+        if (const auto self = weak.lock()) take(messages);
     });
 }
 
@@ -56,6 +53,11 @@ std::optional<control::ClientView> SocketSession::client() const {
     return view;
 }
 
+void SocketSession::take(std::span<const std::string> messages) {
+    for (const std::string& message : messages) take(message);
+    publish_gathered();
+}
+
 void SocketSession::take(const std::string& message) {
     if (!is_open()) return;
     if (message.size() > kSocketMessageBytesMax) {
@@ -64,6 +66,7 @@ void SocketSession::take(const std::string& message) {
     }
     std::string id;
     auto decoded = decode_socket_message(message, id);
+    if (!decoded || !std::holds_alternative<PublishMessage>(*decoded)) publish_gathered();
     if (!decoded) {
         refuse(id, to_problem(decoded.error()));
         return;
@@ -99,6 +102,7 @@ void SocketSession::handle(SubscribeMessage message) {
                                 message.with_records, std::move(message.state_prefixes),
                                 std::move(message.services)};
     feeds_.emplace_back(log_, std::move(filter), *start, message.id).account(program);
+    feeds_.back().wake_with(waker());
     send(encode_subscribed(message.id, feeds_.back().cursor()));
     pump();
 }
@@ -124,28 +128,59 @@ void SocketSession::handle(PublishMessage message) {
         refuse(message.id, to_problem(allowed.error()));
         return;
     }
-    if (publishes_in_flight_ >= kSocketPublishesMax) {
-        refuse(message.id,
-               to_problem({Refusal::Code::over_limit,
-                           fmt::format("{} publishes are not yet answered", publishes_in_flight_),
-                           "wait for answers before publishing on", ""}));
-        return;
+    constexpr std::size_t kSmallPayloadBytesMax = 4096;  // A group of messages then fits a batch.
+    const EventBody& event = message.event;
+    // A gossiperl overlay, which has no services, can refuse a whole batch for one of its topics.
+    const bool is_alone = event.is_traced || !event.after.empty() ||
+                          event.payload.size() > kSmallPayloadBytesMax ||
+                          !control_.services(overlay());
+    if (is_alone) publish_gathered();
+    gathered_.push_back(std::move(message));
+    if (is_alone) publish_gathered();
+}
+
+void SocketSession::publish_gathered() {
+    if (gathered_.empty()) return;
+    std::vector<std::string> ids;
+    ids.reserve(gathered_.size());
+    for (PublishMessage& message : gathered_) ids.push_back(std::move(message.id));
+    control::Publication wanted;
+    if (EventBody& event = gathered_.front().event; gathered_.size() == 1) {
+        wanted = control::Publish{std::move(event.topic), std::move(event.payload), event.is_traced,
+                                  std::move(event.after)};
+    } else {
+        Bytes& batch = wanted.emplace<control::PublishBatch>().entries;
+        for (const PublishMessage& each : gathered_)
+            append_batch_entry(batch, {each.event.topic, each.event.payload});
     }
-    ++publishes_in_flight_;
-    control_.publish(
-        overlay(),
-        control::Publish{std::move(message.event.topic), std::move(message.event.payload),
-                         message.event.is_traced, std::move(message.event.after)},
-        [weak = weak_from_this(),
-         id = message.id](const Outcome<control::PublishReceipt>& receipt) {
-            const auto alive = weak.lock();
-            if (!alive) return;
-            auto* const self = static_cast<SocketSession*>(alive.get());
-            --self->publishes_in_flight_;
-            if (!self->is_open()) return;
-            if (!receipt) return self->refuse(id, to_problem(receipt.error()));
-            self->send(encode_published(id, *receipt));
-        });
+    gathered_.clear();
+    publishes_in_flight_ += ids.size();
+    sink().pause_reading(publishes_in_flight_ >= kSocketPublishesMax);
+    control_.publish(overlay(), std::move(wanted),
+                     [weak = weak_from_this(), this,
+                      ids = std::move(ids)](const Outcome<control::PublishReceipt>& receipt) {
+                         if (const auto self = weak.lock()) answer_publishes(ids, receipt);
+                     });
+}
+
+void SocketSession::answer_publishes(const std::vector<std::string>& ids,
+                                     const Outcome<control::PublishReceipt>& receipt) {
+    publishes_in_flight_ -= ids.size();
+    if (!receipt) {
+        for (const std::string& id : ids) refuse(id, to_problem(receipt.error()));
+    } else if (receipt->runs.empty()) {
+        send(encode_published(ids.front(), *receipt));
+    } else {
+        control::PublishReceipt one{receipt->publisher, receipt->epoch};
+        auto id = ids.begin();
+        for (const control::PublishReceipt::Run& run : receipt->runs) {
+            one.channel = run.channel;
+            for (one.sequence = run.sequence; one.sequence < run.sequence + run.count;
+                 ++one.sequence)
+                send(encode_published(*id++, one));
+        }
+    }
+    sink().pause_reading(publishes_in_flight_ >= kSocketPublishesMax);
 }
 
 void SocketSession::refuse(std::string_view id, const Problem& problem) {
@@ -162,9 +197,9 @@ void SocketSession::close_sink() {
     close(kGoingAway, end_reason_);
 }
 
-void SocketSession::send(std::string message) {
+void SocketSession::send(std::string_view message) {
     if (!is_open()) return;
-    write(std::move(message));
+    write(message);
     if (unsent_bytes() > kSocketUnsentBytesMax) {
         note_not_reading();
         close(kPolicyViolation, "answers are not being read");

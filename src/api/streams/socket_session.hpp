@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,7 +33,9 @@ namespace grapevine::api {
 /// is checked against the scopes of the caller. Answers to publishes come in the order in which
 /// the daemon decides, which need not be that of the requests.
 ///
-/// Bounds: `kSocketSubscriptionsMax`, `kSocketPublishesMax` in flight (the newest is refused), and
+/// Small events that arrive together are published as one batch, so they travel as runs.
+///
+/// Bounds: `kSocketSubscriptionsMax`, `kSocketPublishesMax` in flight (then it reads no more), and
 /// as for `EventStream`. A peer that sends but does not read is closed with 1008 when
 /// `kSocketUnsentBytesMax` wait for it.
 class SocketSession final : public BufferedStream<SocketSink> {
@@ -51,20 +54,24 @@ private:
     [[nodiscard]] std::size_t source_count() const override { return feeds_.size(); }
     bool read_next_source(std::size_t room_bytes) override;
     void close_sink() override;
+    void take(std::span<const std::string> messages);
     void take(const std::string& message);
     void handle(SubscribeMessage message);
     void handle(const UnsubscribeMessage& message);
     void handle(PublishMessage message);
+    void publish_gathered();
+    void answer_publishes(const std::vector<std::string>& ids,
+                          const Outcome<control::PublishReceipt>& receipt);
     void refuse(std::string_view id, const Problem& problem);
-    void send(std::string message);
+    void send(std::string_view message);
     void close(std::uint16_t status, std::string_view reason);
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
     Caller caller_;
-    std::shared_ptr<void> append_handle_;
     std::vector<Feed> feeds_;
-    std::size_t next_feed_ = 0;  ///< Whose turn it is.
+    std::size_t next_feed_ = 0;             ///< Whose turn it is.
+    std::vector<PublishMessage> gathered_;  ///< Empty between two calls of the sink.
     std::size_t publishes_in_flight_ = 0;
     std::string end_reason_;
 };

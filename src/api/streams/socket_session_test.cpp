@@ -175,17 +175,19 @@ TEST(Socket, has_so_many_subscriptions_and_no_more) {
         422);
 }
 
-TEST(Socket, has_so_many_publishes_in_flight_and_no_more) {
+TEST(Socket, reads_no_further_while_so_many_publishes_are_in_flight) {
     Bench bench;
     Socket socket(bench);
     bench.control.is_holding = true;
     const std::string publish = R"({"type":"publish","id":"p","topic":"t","payload":"x"})";
     for (std::size_t count = 0; count < kSocketPublishesMax; ++count) {
+        EXPECT_FALSE(socket.sink().is_paused);
         socket.sink().receive(publish);
     }
     EXPECT_TRUE(socket.take().empty());
-    EXPECT_EQ(socket.ask(publish).at("problem").at("status").as_int64(), 422);
+    EXPECT_TRUE(socket.sink().is_paused);
     bench.control.answer_next();
+    EXPECT_FALSE(socket.sink().is_paused);
     EXPECT_EQ(type_of(socket.take().at(0)), "published");
     socket.sink().receive(publish);
     EXPECT_TRUE(socket.take().empty());

@@ -77,6 +77,16 @@ public:
         return handle;
     }
 
+    /// Its followers are woken by every item, and are never idle.
+    std::shared_ptr<Follower> follow(Follower asked) override {
+        const auto both = std::make_shared<std::pair<Follower, std::shared_ptr<void>>>();
+        both->second = on_append(asked.wake);
+        both->first = std::move(asked);
+        return {both, &both->first};
+    }
+    void begin_idle(Follower& follower) override { follower.offset = next_; }
+    void catch_up(Follower& /*follower*/) const override {}
+
     std::shared_ptr<void> want(const std::vector<std::string>& topics) override {
         wanted.push_back(topics);
         return {nullptr, [this](void*) { ++wants_ended; }};

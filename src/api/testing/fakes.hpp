@@ -66,11 +66,12 @@ public:
     }
     std::size_t pending_bytes() const override { return pending; }
     void on_drained(std::function<void()> wake) override { drained = std::move(wake); }
-    void on_message(std::function<void(std::string)> take) override { received = std::move(take); }
+    void on_messages(MessageHandler take) override { received = std::move(take); }
+    void pause_reading(bool is_wanted) override { is_paused = is_wanted; }
     void close(std::uint16_t status, std::string_view) override { close_status = status; }
     void on_closed(std::function<void()> gone) override { closed = std::move(gone); }
 
-    void receive(std::string message) { received(std::move(message)); }
+    void receive(const std::string& message) { received({&message, 1}); }
     void drain() {
         pending = 0;
         if (drained) drained();
@@ -87,7 +88,8 @@ public:
     bool is_gone = false;
     std::function<void()> drained;
     std::function<void()> closed;
-    std::function<void(std::string)> received;
+    MessageHandler received;
+    bool is_paused = false;
 };
 
 /// Keeps the answer, and asserts that there is only one.

@@ -94,7 +94,7 @@ constexpr Duration kVisitMax = std::chrono::milliseconds(1);
 
 /// Whether the thread of an overlay may write these news to the readers itself. Its probes wait
 /// meanwhile, so that should take less than kVisitMax.
-bool is_short_work(const std::vector<control::LogItem>& items, std::size_t reader_count) {
+bool is_short_work(const std::vector<control::LogItem>& items, const client::EventLog& log) {
     constexpr std::size_t kCostMax = std::size_t{128} * 1024;
     constexpr std::size_t kWriteCost = 4096;  // A system call takes as long as so many bytes.
     constexpr std::size_t kEventCost = 256;
@@ -104,7 +104,14 @@ bool is_short_work(const std::vector<control::LogItem>& items, std::size_t reade
         // A reader may want JSON for each event of a run.
         cost += client::cost_of(item) + (client::count_of(item) - 1) * kEventCost;
     }
-    return cost <= kCostMax / std::max<std::size_t>(reader_count, 1);
+    if (cost > kCostMax) return false;
+    std::size_t reader_count = 1;
+    for (const control::LogItem& item : items) {
+        std::get<control::LogItem::Event>(item.what).entries.for_each([&](const BatchEntry& entry) {
+            reader_count = std::max(reader_count, log.reader_count(entry.topic));
+        });
+    }
+    return cost <= kCostMax / reader_count;
 }
 
 void warn_without_operators(const control::OverlaySpec& spec) {
@@ -329,7 +336,7 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
     const auto on_events =
         lifetime_.guard([this, name](std::vector<control::LogItem>& items, bool& is_taken) {
             const HostedOverlay* const target = overlays_.get(name);
-            is_taken = target != nullptr && is_short_work(items, target->log->reader_count());
+            is_taken = target != nullptr && is_short_work(items, *target->log);
             if (is_taken) take_items(*target, items, true, host_.loop.now() + kVisitMax);
         });
     sinks.news = [&loop = host_.loop, news = entry.news, on_news,

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -57,11 +58,15 @@ public:
     virtual ~WebSocket() = default;
 
     /// As `HttpStream::write`, for one message.
-    [[nodiscard]] virtual bool send(std::string text) = 0;
+    [[nodiscard]] virtual bool send(std::string_view text) = 0;
     [[nodiscard]] virtual std::size_t pending_bytes() const = 0;
     virtual void on_drained(Loop::Task task) = 0;
-    /// Earlier messages wait until this is set.
-    virtual void on_message(std::move_only_function<void(std::string)> handler) = 0;
+    /// The handler gets messages that have arrived together in one call, at most 128. Earlier
+    /// messages wait until it is set.
+    using MessageHandler = std::move_only_function<void(std::span<const std::string>)>;
+    virtual void on_messages(MessageHandler handler) = 0;
+    /// Meanwhile further messages wait at the client, except for those of one more call.
+    virtual void pause_reading(bool is_paused) = 0;
     virtual void on_closed(Loop::Task task) = 0;
     /// Sends the waiting messages, then a close frame with this status (RFC 6455, section 7.4) and
     /// reason (UTF-8, cut after 123 bytes).

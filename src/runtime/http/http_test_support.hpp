@@ -164,7 +164,7 @@ private:
     void web_socket(std::string_view offered, std::shared_ptr<Responder> responder) {
         auto socket = responder->accept_websocket(offered);
         socket->on_closed([this] { ++sockets_closed; });
-        socket->on_message([raw = socket.get()](std::string text) {
+        const auto answer = [raw = socket.get()](const std::string& text) {
             if (text == "bye") return raw->close();
             if (text == "policy") return raw->close(1008, "not for you");
             // Two bytes a letter: the 123rd byte is the first half of one.
@@ -179,6 +179,9 @@ private:
                 });
             }
             EXPECT_TRUE(raw->send("echo: " + text));
+        };
+        socket->on_messages([answer](std::span<const std::string> messages) {
+            for (const std::string& text : messages) answer(text);
         });
         sockets_.push_back(std::move(socket));
     }

@@ -8,15 +8,20 @@
 #include <boost/beast/websocket/error.hpp>
 #include <boost/beast/websocket/stream.hpp>
 #include <cstring>
-#include <deque>
+#include <vector>
 
 #include "base/limits.hpp"
+#include "base/text/buffer.hpp"
 
 namespace grapevine::runtime {
 
 // The interface that Beast needs from a stream (AsyncReadStream, AsyncWriteStream, and the three
 // free functions below), over any transport. It has no next_layer() on purpose, because Beast would
 // use that.
+//
+// All output passes one buffer, so that a burst of messages takes few system calls. Beast cannot do
+// that: it writes one message at a time. So text frames are made here, and Beast writes only the
+// handshake and control frames. Each frame enters the buffer whole.
 class AnyStream {
 public:
     using executor_type = boost::asio::any_io_executor;
@@ -27,8 +32,39 @@ public:
     executor_type get_executor() { return transport_->socket().get_executor(); }
     Transport& transport() { return *transport_; }
 
-    /// Called whenever the kernel has accepted data.
-    void on_progress(Loop::Task task) { on_progress_ = std::move(task); }
+    /// Before the first write. A write keeps `owner` alive. `on_output` is called when a write
+    /// begins, and with its result when it ends.
+    void set_owner(std::weak_ptr<void> owner,
+                   std::move_only_function<void(boost::system::error_code)> on_output) {
+        owner_ = std::move(owner);
+        on_output_ = std::move(on_output);
+    }
+
+    /// RFC 6455, section 5.2.
+    void send_text(std::string_view text) {
+        constexpr char kFinalText = static_cast<char>(0x81);
+        const std::size_t length_bytes = text.size() < 126 ? 0 : text.size() <= 0xffff ? 2 : 8;
+        waiting_ += kFinalText;
+        waiting_ += static_cast<char>(length_bytes == 0 ? text.size() : 126 + length_bytes / 8);
+        for (std::size_t left = length_bytes; left-- > 0;)
+            waiting_ += static_cast<char>(std::uint64_t{text.size()} >> (8 * left));
+        waiting_ += text;
+        flush();
+    }
+    /// Called when Beast has used all bytes that it was given.
+    void on_input_used(Loop::Task task) { on_input_used_ = std::move(task); }
+    /// Also ends a write of Beast that has not begun, because it keeps the owner alive.
+    void close() {
+        transport_->close();
+        if (!on_waiting_sent_) return;
+        boost::asio::post(get_executor(),
+                          [end = std::exchange(on_waiting_sent_, nullptr)]() mutable {
+                              end(boost::asio::error::operation_aborted);
+                          });
+    }
+    [[nodiscard]] std::size_t pending_bytes() const {
+        return waiting_.size() + sending_.size() - sent_bytes_;
+    }
 
     template <typename Buffers, typename Handler>
     void async_read_some(const Buffers& buffers, Handler&& handler) {
@@ -43,22 +79,23 @@ public:
                               });
             return;
         }
+        on_input_used_();
         transport_->read_some(room, std::forward<Handler>(handler));
     }
 
+    /// Ends when these bytes are sent, so a client that pings and does not read fills no memory.
     template <typename Buffers, typename Handler>
     void async_write_some(const Buffers& buffers, Handler&& handler) {
-        transport_->write_some(gather(buffers),
-                               [this, handler = std::forward<Handler>(handler)](
-                                   boost::system::error_code failure, std::size_t count) mutable {
-                                   if (!failure && on_progress_) on_progress_();
-                                   handler(failure, count);
-                               });
+        const std::string bytes = boost::beast::buffers_to_string(buffers);
+        waiting_ += bytes;
+        on_waiting_sent_ = [count = bytes.size(), handler = std::forward<Handler>(handler)](
+                               boost::system::error_code failure) mutable {
+            handler(failure, failure ? 0 : count);
+        };
+        flush();
     }
 
 private:
-    static constexpr std::size_t kGatherBytes = 16 * 1024;
-
     template <typename Buffer, typename Buffers>
     static Buffer first_of(const Buffers& buffers) {
         const auto end = boost::asio::buffer_sequence_end(buffers);
@@ -68,23 +105,40 @@ private:
         return Buffer();
     }
 
-    // The header of a frame and its payload are two buffers. Sent separately they would be two
-    // segments, or two TLS records.
-    template <typename Buffers>
-    boost::asio::const_buffer gather(const Buffers& buffers) {
-        const auto first = first_of<boost::asio::const_buffer>(buffers);
-        if (first.size() >= kGatherBytes || first.size() == boost::asio::buffer_size(buffers)) {
-            return first;
-        }
-        gathered_.resize(std::min(kGatherBytes, boost::asio::buffer_size(buffers)));
-        boost::asio::buffer_copy(boost::asio::buffer(gathered_), buffers);
-        return boost::asio::const_buffer(gathered_.data(), gathered_.size());
+    void flush() {
+        if (!sending_.empty() || waiting_.empty()) return;
+        sending_.swap(waiting_);
+        write(std::exchange(on_waiting_sent_, nullptr));
+        on_output_({});
+    }
+
+    /// `on_sent` is null unless `sending_` has bytes of Beast.
+    void write(Transport::Done on_sent) {
+        transport_->write_some(boost::asio::buffer(sending_) + sent_bytes_,
+                               [this, owner = owner_.lock(), on_sent = std::move(on_sent)](
+                                   boost::system::error_code failure, std::size_t count) mutable {
+                                   sent_bytes_ += count;
+                                   if (!failure && sent_bytes_ < sending_.size()) {
+                                       write(std::move(on_sent));
+                                   } else {
+                                       release_if_large(sending_);
+                                       sent_bytes_ = 0;
+                                       flush();
+                                       if (on_sent) on_sent(failure);
+                                   }
+                                   on_output_(failure);
+                               });
     }
 
     std::unique_ptr<Transport> transport_;
     std::string unread_;
-    std::string gathered_;
-    Loop::Task on_progress_;
+    std::weak_ptr<void> owner_;
+    std::move_only_function<void(boost::system::error_code)> on_output_;
+    std::string sending_;  ///< The transport reads it, so further bytes go to `waiting_`.
+    std::size_t sent_bytes_ = 0;
+    std::string waiting_;
+    Transport::Done on_waiting_sent_;  ///< Beast has one write at a time.
+    Loop::Task on_input_used_;
 };
 
 void beast_close_socket(AnyStream& stream) {
@@ -152,12 +206,10 @@ public:
         patience.keep_alive_pings = true;
         stream_.set_option(patience);
         stream_.read_message_max(server_->options.body_bytes_max);
-        stream_.text(true);
         stream_.set_option(websocket::stream_base::decorator(
             [name = std::move(subprotocol)](websocket::response_type& response) {
                 complete_handshake_answer(response, name);
             }));
-        stream_.next_layer().on_progress([this] { expect_progress(); });
     }
 
     void start() {
@@ -168,27 +220,36 @@ public:
         }
         server_->add(shared_from_this());
         ++server_->counters.websockets_open;
+        stream_.next_layer().set_owner(weak_from_this(),
+                                       [this](error_code failure) { on_output(failure); });
+        stream_.next_layer().on_input_used([this] { on_input_used(); });
         stream_.async_accept(request_, [self = shared_from_this()](error_code failure) {
             if (!self->is_open_) return;
             if (failure) return self->close_now();
             self->is_accepted_ = true;
+            for (const std::string& text : std::exchange(self->early_, {}))
+                self->stream_.next_layer().send_text(text);
             self->read();
-            self->write();
+            self->on_output({});
         });
     }
 
-    bool send(std::string text) override {
+    bool send(std::string_view text) override {
         if (!is_open()) return false;
-        if (pending_bytes_ > 0 && pending_bytes_ + text.size() > kHttpPendingBytesMax) {
-            return false;
+        const std::size_t pending = pending_bytes();
+        if (pending > 0 && pending + text.size() > kHttpPendingBytesMax) return false;
+        if (!is_accepted_) {
+            early_.emplace_back(text);
+            early_bytes_ += text.size();
+        } else if (stream_.is_open()) {  // No message may follow a close frame.
+            stream_.next_layer().send_text(text);
         }
-        pending_bytes_ += text.size();
-        waiting_.push_back(std::move(text));
-        write();
         return true;
     }
 
-    [[nodiscard]] std::size_t pending_bytes() const override { return pending_bytes_; }
+    [[nodiscard]] std::size_t pending_bytes() const override {
+        return is_accepted_ ? stream_.next_layer().pending_bytes() : early_bytes_;
+    }
     [[nodiscard]] bool is_open() const override { return is_open_ && !is_closing_; }
     [[nodiscard]] bool has_timed_out() const override { return has_timed_out_; }
 
@@ -196,10 +257,13 @@ public:
         if (is_open()) on_drained_ = share(std::move(task));
     }
 
-    void on_message(std::move_only_function<void(std::string)> handler) override {
+    void pause_reading(bool is_paused) override {
+        if (std::exchange(is_paused_, is_paused) && is_accepted_) read();
+    }
+
+    void on_messages(MessageHandler handler) override {
         if (!is_open()) return;
-        on_message_ =
-            std::make_shared<std::move_only_function<void(std::string)>>(std::move(handler));
+        on_message_ = std::make_shared<MessageHandler>(std::move(handler));
         // Posted, so that the handler does not run before the caller has finished its setup.
         server_->loop.post([self = shared_from_this()] {
             if (self->is_accepted_) self->read();
@@ -227,10 +291,9 @@ public:
         was_cut_ = !is_closing_;
         --server_->counters.websockets_open;
         write_timer_.cancel();
-        stream_.next_layer().transport().close();
+        stream_.next_layer().close();
         if (was_cut_ && on_closed_) server_->loop.post(std::exchange(on_closed_, nullptr));
         forget_callbacks();
-        waiting_.clear();
         server_->remove(self);
     }
 
@@ -248,12 +311,12 @@ private:
         is_closing_ = true;
         goodbye_ = reason;
         forget_callbacks();
-        if (is_accepted_ && !is_writing_) say_goodbye(goodbye_);
+        if (is_accepted_ && pending_bytes() == 0) say_goodbye(goodbye_);
     }
 
     // At most one message is read before there is a handler; the others wait at the client.
     void read() {
-        if (is_reading_ || !is_open_ || !(on_message_ || is_closing_)) return;
+        if (is_reading_ || !is_open_ || !((on_message_ && !is_paused_) || is_closing_)) return;
         is_reading_ = true;
         // Not async_read: Beast 1.81 fails an assertion when it chooses the size of a read, if its
         // closing has just skipped a frame.
@@ -268,53 +331,50 @@ private:
 
     void on_read(error_code failure) {
         if (!is_open_) return;
+        if (failure || stream_.got_binary()) deliver();
         if (failure) return close_now();
         if (!stream_.is_message_done()) return read();
         std::string text = beast::buffers_to_string(input_.data());
         input_.clear();
         if (is_closing_) return read();
         if (stream_.got_binary()) return say_goodbye(websocket::close_code::unknown_data);
-        const auto handler = on_message_;
-        (*handler)(std::move(text));
+        received_bytes_ += text.size();
+        received_.push_back(std::move(text));
+        // What a handler can do in less than a millisecond.
+        constexpr std::size_t kGroupMessagesMax = 128;
+        constexpr std::size_t kGroupBytesMax = std::size_t{32} * 1024;
+        if (received_.size() == kGroupMessagesMax || received_bytes_ >= kGroupBytesMax) deliver();
         read();
     }
 
-    void write() {
-        if (is_writing_ || !is_open_ || !is_accepted_) return;
-        if (waiting_.empty()) {
-            if (is_closing_) say_goodbye(goodbye_);
-            return;
-        }
-        is_writing_ = true;
-        expect_progress();
-        const std::string& text = waiting_.front();
-        stream_.async_write(boost::asio::const_buffer(text.data(), text.size()),
-                            [self = shared_from_this()](error_code failure, std::size_t) {
-                                self->is_writing_ = false;
-                                self->on_written(failure);
-                            });
+    void on_input_used() {
+        if (received_.empty()) return;
+        error_code ignored;  // The read that follows reports it.
+        if (stream_.next_layer().transport().socket().available(ignored) > 0) return;
+        // Posted, because Beast is in the middle of an operation.
+        server_->loop.post([self = shared_from_this()] { self->deliver(); });
     }
 
-    void on_written(error_code failure) {
-        write_timer_.cancel();
-        if (!is_open_) return;
+    void deliver() {
+        const auto messages = std::exchange(received_, {});
+        received_bytes_ = 0;
+        if (const auto handler = on_message_; handler && !messages.empty()) (*handler)(messages);
+    }
+
+    void on_output(error_code failure) {
+        if (!is_open_ || !is_accepted_) return;
         if (failure) return close_now();
-        pending_bytes_ -= waiting_.front().size();
-        waiting_.pop_front();
-        if (waiting_.empty() && !is_closing_) call(on_drained_);
-        write();
+        if (pending_bytes() > 0)
+            return write_timer_.arm(server_->loop.now() + server_->options.write_timeout);
+        write_timer_.cancel();
+        if (is_closing_) return say_goodbye(goodbye_);
+        call(on_drained_);
     }
 
     void say_goodbye(const websocket::close_reason& reason) {
         if (said_goodbye_) return;
         said_goodbye_ = true;
         stream_.async_close(reason, [self = shared_from_this()](error_code) { self->close_now(); });
-    }
-
-    void expect_progress() {
-        if (is_writing_ && is_open_) {
-            write_timer_.arm(server_->loop.now() + server_->options.write_timeout);
-        }
     }
 
     void on_write_timeout() {
@@ -336,17 +396,19 @@ private:
     websocket::stream<AnyStream, false> stream_;
     beast::flat_buffer input_;
     Timer write_timer_;
-    std::deque<std::string> waiting_;
-    std::size_t pending_bytes_ = 0;
+    std::vector<std::string> early_;  ///< Messages that wait for the handshake.
+    std::size_t early_bytes_ = 0;
     SharedTask on_drained_;
-    std::shared_ptr<std::move_only_function<void(std::string)>> on_message_;
+    std::shared_ptr<MessageHandler> on_message_;
+    std::vector<std::string> received_;  ///< Not yet given to the handler.
+    std::size_t received_bytes_ = 0;
     Loop::Task on_closed_;
     bool is_open_ = true;
     bool is_accepted_ = false;
     bool is_closing_ = false;
     bool said_goodbye_ = false;
     bool is_reading_ = false;
-    bool is_writing_ = false;
+    bool is_paused_ = false;
     // The end did not come from `close`.
     bool was_cut_ = false;
     bool has_timed_out_ = false;

@@ -58,6 +58,33 @@ TEST(WebSocket, the_handshake_is_that_of_the_rfc_and_messages_are_echoed) {
     EXPECT_EQ(server.counters().connections_open, 1U);
 }
 
+TEST(WebSocket, a_burst_keeps_its_order_with_pongs_and_each_form_of_length) {
+    TestServer server;
+    RawWebSocket socket(server.bound());
+    // RFC 6455, section 5.2. An echo has six bytes more.
+    const std::vector<std::pair<std::size_t, std::string>> lengths = {
+        {125, "\x7d"},
+        {126, {"\x7e\x00\x7e", 3}},
+        {65'535, "\x7e\xff\xff"},
+        {65'536, {"\x7f\x00\x00\x00\x00\x00\x01\x00\x00", 9}}};
+    for (const auto& [length, head] : lengths) {
+        socket.send("p", 9);
+        socket.send(std::string(length - 6, 'x'));
+    }
+    socket.send("bye");
+    const std::string answers = socket.client().read_until("\x03\xe8");
+    std::string_view rest = answers;
+    std::size_t pongs = 0;
+    for (const auto& [length, head] : lengths) {
+        for (; rest.starts_with("\x8a\x01p"); ++pongs) rest.remove_prefix(3);
+        const std::string echo = "\x81" + head + "echo: " + std::string(length - 6, 'x');
+        ASSERT_TRUE(rest.starts_with(echo)) << length;
+        rest.remove_prefix(echo.size());
+    }
+    EXPECT_EQ(pongs, lengths.size());
+    EXPECT_EQ(rest, "\x88\x02\x03\xe8");
+}
+
 TEST(WebSocket, a_close_by_the_server_says_normal) {
     TestServer server;
     RawWebSocket socket(server.bound());
