@@ -101,7 +101,7 @@ class _Connection(socketserver.BaseRequestHandler):
         if put := re.match(rb"PUT \S*/subscriptions/([^? ]+)", data):
             relay.subscription = put[1].decode()
         relay.counts["batch_subscriptions"] += data.startswith(b"PUT") and b"batches=1" in data
-        if b"/events HTTP" in data or b"/batches HTTP" in data:
+        if re.match(rb"POST \S*/(events|batches)[? ]", data):
             relay.counts["too_early"] += time.monotonic() < relay.busy_until
             if relay.is_busy:
                 relay.is_busy, relay.busy_until = False, time.monotonic() + 0.9

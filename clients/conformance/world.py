@@ -36,6 +36,8 @@ def matches(found: Any, expected: Any) -> bool:
         return all(matches(found.get(key), value) for key, value in expected.items())
     if isinstance(expected, list) and isinstance(found, list):
         return len(found) == len(expected) and all(map(matches, found, expected))
+    if isinstance(expected, str) and isinstance(found, str) and expected.endswith("..."):
+        return found.startswith(expected.removesuffix("..."))
     return bool(found == expected)
 
 
@@ -47,7 +49,7 @@ def expect(look: Callable[[], Any], expected: Any, seconds: float = WAIT_SECONDS
         nonlocal found
         return matches(found := look(), expected)
 
-    eventually(is_matched, lambda: f"expected {expected!r}, got {found!r:.1000}", seconds, 0.03)
+    eventually(is_matched, lambda: f"expected {expected!r:.1000}, got {found!r:.1000}", seconds, 0.03)
 
 
 def _key_path(key: str) -> str:
@@ -147,6 +149,10 @@ class World(contextlib.ExitStack):
         """Writes values of the largest size."""
         for at in range(count):
             self.http(on, _key_path(f"{prefix}{at}"), "PUT", {"value": "x" * 65536})
+
+    def every_byte(self, repeat: int) -> str:
+        """The bytes 0 to 255, escaped for a place inside a text of JSON."""
+        return json.dumps(bytes(range(256)).decode("latin-1"))[1:-1] * repeat
 
     def large_set(self, on: str, key: str, count: int) -> str:
         """Returns it as drivers describe it. Its elements must be escaped in a query."""
