@@ -19,6 +19,7 @@ import grapevine
 import grapevine.testing
 from grapevine._background_log import MESSAGES_MAX, BackgroundLog
 from grapevine._fork import start_thread
+from grapevine._keys import wait_for_copies
 from grapevine._publisher import BUFFER_BYTES_MAX
 from grapevine._waiting import Cancellation, Deadline, task_call
 
@@ -237,16 +238,15 @@ class ProcessTest(unittest.TestCase):
     @mock.patch("grapevine._keys._OWN_WRITE_SECONDS_MAX", 10 * DEADLINE_SECONDS)
     def test_put_does_not_wait_for_a_version_that_was_replaced(self) -> None:
         self.client._http.timeout = 10 * DEADLINE_SECONDS
-        keys, other, change = self.client.follow("k"), self.group.client(), self.client._change
+        keys, other = self.client.follow("k"), self.group.client()
 
-        def change_and_lose(*given: Any) -> grapevine.Entry:
-            written = change(*given)
-            other.put("k", "newer")
+        def lose_and_wait(*given: Any) -> Any:
+            other.request("PUT", "state/k", {"value": "newer"})
             while keys.text("k") != "newer":
                 keys.changes()
-            return written
+            return wait_for_copies(*given)
 
-        with mock.patch.object(self.client, "_change", change_and_lose):
+        with mock.patch("grapevine._client.wait_for_copies", lose_and_wait):
             (writer := threading.Thread(target=self.client.put, args=["k", "own"])).start()
             writer.join(DEADLINE_SECONDS)
         self.assertFalse(writer.is_alive())

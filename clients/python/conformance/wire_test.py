@@ -28,6 +28,7 @@ from grapevine._waiting import Steps, run_blocking
 
 DEADLINE_SECONDS = 60
 JSON = b"content-type: application/json\r\n"
+RAW = b"content-type: application/octet-stream\r\n"
 PROBLEM = b"content-type: application/problem+json\r\n"
 
 
@@ -154,6 +155,19 @@ class WireTest(unittest.TestCase):
     def test_any_other_response_is_an_error_with_its_cause_and_is_not_asked_for_again(self) -> None:
         for data, cause in UNREADABLE:
             self.assert_fails(data, cause, "GET")
+
+    def test_a_body_that_differs_from_the_size_of_its_value_is_an_error(self) -> None:
+        for size, rest, cause in (
+            (b"2", b"\nx", "has 37 bytes, but its document describes 38"),
+            (b"2", b"\nxyz", "has 39 bytes, but its document describes 38"),
+            (b"0", b"", "document has no end"),
+            (b"-1", b"\n", "no valid size"),
+            (b"null", b"\n", "no valid size"),
+        ):
+            body = b'{"type": "value", "value_bytes": %b}%b' % (size, rest)
+            for outcome in self.outcomes(response(200, body, RAW), "GET"):
+                self.assertIsInstance(outcome, grapevine.Unavailable)
+                self.assertIn(cause, str(outcome))
 
     def test_a_response_can_be_cut_at_any_byte(self) -> None:
         self.assert_fails(b"", "ended before the response")
@@ -314,6 +328,7 @@ class WireTest(unittest.TestCase):
         with mock.patch("grapevine._tasks.run_on_thread", side_effect=AssertionError):
             self.assertEqual(asyncio.run(client.get("k")), written)
             self.assertIsNone(asyncio.run(client.get("missing")))
+            self.assertEqual(asyncio.run(client.put("k", "w")), asyncio.run(client.get("k")))
             self.assertTrue(asyncio.run(client.publish("t")))
 
     def test_each_kind_of_response_of_the_daemon_is_read(self) -> None:

@@ -13,10 +13,6 @@ BATCH_BYTES_MAX = 128 << 10
 ENTRY_HEAD = struct.Struct(">BI")
 
 
-class Batch(bytes):
-    """The body of a request that is not sent as JSON."""
-
-
 def entry_of(topic: str, payload: str | bytes) -> bytes:
     name = topic.encode()
     if isinstance(payload, str):

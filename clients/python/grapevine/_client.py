@@ -13,7 +13,7 @@ from ._errors import Refused
 from ._http import Http, escape
 from ._keys import FollowedKeys, wait_for_copies
 from ._lookup import Lookup
-from ._publisher import Publisher, close_publishers, event_body, publish_one
+from ._publisher import Publisher, close_publishers, event_request, publish_one
 from ._queries import Handler
 from ._registration import Registration
 from ._session import Session
@@ -33,8 +33,10 @@ from ._values import (
     read_entry,
     read_record,
     to_base64,
+    to_bytes,
 )
 from ._waiting import TO_THREAD, Deadline, Steps, run_blocking, task_call
+from ._wire import Raw
 
 
 class Client:
@@ -81,8 +83,8 @@ class Client:
 
     def publish(self, topic: str, payload: str | bytes = b"", after: Sequence[str] = ()) -> str:
         """Returns the id of the event. Waits while a member cannot keep up."""
-        body = event_body(topic, payload, _texts(after))
-        return publish_one(self._session, body, self._http.deadline())
+        event = event_request(topic, payload, _texts(after))
+        return publish_one(self._session, event, self._http.deadline())
 
     def publisher(self) -> Publisher:
         """For many events: it buffers them, and sends them in batches."""
@@ -203,12 +205,7 @@ class Client:
 
         It waits up to a second until the followed keys of this client have the write.
         """
-        lifetime: Json = {} if ttl is None else {"ttl_ms": math.ceil(ttl * 1000)}
-        deadline = self._http.deadline()
-        written = self._change(key, {"value_base64": to_base64(value), **lifetime})
-        get = functools.partial(self._on_key, "GET", f"state/{escape(key)}")
-        wait_for_copies(self._session, written, get, deadline)
-        return written
+        return run_blocking(self._put(key, value, ttl, self._http.deadline()))
 
     def add(self, key: str, amount: int = 1) -> Entry:
         """Changes a counter."""
@@ -225,7 +222,7 @@ class Client:
         found: list[Entry] = []
         after, deadline = "", self._http.deadline()
         while after is not None:
-            query = f"limit=1000&prefix={escape(prefix)}&after={escape(after)}"
+            query = f"raw=1&limit=1000&prefix={escape(prefix)}&after={escape(after)}"
             page = self._http.request("GET", f"state?{query}", None, deadline)
             found += filter(None, (self._whole(data, deadline) for data in page["entries"]))
             after = page["next"]
@@ -271,8 +268,19 @@ class Client:
     def _change(self, key: str, body: Json) -> Entry:
         return read_entry(self.request("PUT", f"state/{escape(key)}", body))
 
+    def _put(
+        self, key: str, value: str | bytes, ttl: float | None, deadline: Deadline
+    ) -> Steps[Entry]:
+        path, value = f"state/{escape(key)}", to_bytes(value)
+        query = "?with_value=0" + ("" if ttl is None else f"&ttl_ms={math.ceil(ttl * 1000)}")
+        data = yield from self._http.request_steps("PUT", path + query, Raw(value), deadline)
+        written = read(Entry, data, value=value)
+        get = functools.partial(self._on_key, "GET", f"{path}?raw=1")
+        yield from wait_for_copies(self._session, written, get, deadline)
+        return written
+
     def _get(self, key: str, deadline: Deadline) -> Steps[Entry | None]:
-        data = yield from self._on_key_steps("GET", f"state/{escape(key)}", deadline)
+        data = yield from self._on_key_steps("GET", f"state/{escape(key)}?raw=1", deadline)
         if data and data.get("element_count"):  # A set can have further pages.
             yield TO_THREAD
         return self._whole(data, deadline)
@@ -280,7 +288,7 @@ class Client:
     def _whole(self, data: Json | None, deadline: Deadline) -> Entry | None:
         """Reads the further pages of a set, which can be deleted or replaced meanwhile."""
         if data and data.get("element_count", 0) > len(data.get("elements", ())):
-            path = f"state/{escape(data['key'])}?elements_after="
+            path = f"state/{escape(data['key'])}?raw=1&elements_after="
             elements: list[str] = []
             while data and data.get("elements"):
                 elements += data["elements"]

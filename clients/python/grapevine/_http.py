@@ -16,19 +16,20 @@ from collections.abc import Callable, Iterator
 from http.client import HTTPResponse
 from typing import Any, TypeVar
 
-from ._batch import Batch
 from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable, UnknownOutcome
 from ._fork import check_for_fork, private_socket
 from ._port_owner import check_port_owner
+from ._raw_values import read_raw_values
 from ._waiting import TO_THREAD, Deadline, Signal, Steps, run_blocking
-from ._wire import Response, ResponseReader, Unreadable, format_request
+from ._wire import HEAD_BYTES_MAX, Raw, Response, ResponseReader, Unreadable, format_request
 
 _T = TypeVar("_T")
 _IDLE_CONNECTIONS_MAX = 8
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
 _ANSWER_SECONDS = 0.1  # A repetition with less time would only make its outcome unknown.
-_READ_BYTES = 1 << 16  # The daemon writes as much at once.
+_READ_BYTES = (64 << 10) + HEAD_BYTES_MAX  # One read takes the largest value with its head.
+_RAW_TYPE = "application/octet-stream"
 _BUSY = (429, 503)
 _NETWORK_ERRORS = (OSError, ValueError, http.client.HTTPException)
 
@@ -86,7 +87,7 @@ def _connect_tcp(host: str, port: int, deadline: Deadline) -> socket.socket:
 
 
 def _content_type(body: bytes | None) -> str:
-    return "application/octet-stream" if isinstance(body, Batch) else "application/json"
+    return _RAW_TYPE if isinstance(body, Raw) else "application/json"
 
 
 def _refusal(method: str, path: str, response: Response) -> Refused | UnknownOutcome:
@@ -104,6 +105,8 @@ def _refusal(method: str, path: str, response: Response) -> Refused | UnknownOut
 def _content(method: str, path: str, response: Response) -> Any:
     if response.status >= 300:
         raise _refusal(method, path, response)
+    if _RAW_TYPE in response.content_type and method != "HEAD":
+        return read_raw_values(response.body)
     text = response.body.decode()
     is_json = "json" in response.content_type and method != "HEAD"
     return json.loads(text) if is_json else text or None
@@ -344,7 +347,7 @@ class Http:
         if not self._overlay:
             yield TO_THREAD
         path = self._absolute(path, deadline)
-        content = body if body is None or isinstance(body, Batch) else json.dumps(body).encode()
+        content = body if body is None or isinstance(body, Raw) else json.dumps(body).encode()
         if not (idle := self._take_idle(deadline)):
             yield TO_THREAD
         connection = idle or self._take(deadline)

@@ -8,7 +8,7 @@ from ._errors import Error, Refused, Unavailable, log
 from ._saved_list import SavedKeys
 from ._session import GRACE_SECONDS, Part, Session, is_denial
 from ._values import Entry, Json, KeyChange, read_entry
-from ._waiting import Deadline
+from ._waiting import TO_THREAD, Deadline, Steps
 
 _FIRST_KEYS_SECONDS_MAX = 1  # After that, the option `saved` uses the file.
 _OWN_WRITE_SECONDS_MAX = 1
@@ -177,7 +177,7 @@ class FollowedKeys(Part):
 
 def wait_for_copies(
     session: Session, written: Entry, get: Callable[[Deadline], Json | None], deadline: Deadline
-) -> None:
+) -> Steps[None]:
     """Waits until the current copies of the session have this write or a newer one."""
     copies = [each for each in session.parts() if isinstance(each, FollowedKeys)]
     wanted: Entry | None = written
@@ -187,7 +187,10 @@ def wait_for_copies(
         copies[:] = [each for each in copies if each._lags(written.key, wanted)]
         return not copies
 
-    while copies and not session.changed.wait(have_all, deadline.at_most(_OWN_WRITE_CHECK_SECONDS)):
+    if have_all():
+        return
+    yield TO_THREAD
+    while not session.changed.wait(have_all, deadline.at_most(_OWN_WRITE_CHECK_SECONDS)):
         # Versions have no order, and a copy can skip one. The daemon's present one is not older.
         try:
             wanted = read_entry(data) if (data := get(deadline)) else None

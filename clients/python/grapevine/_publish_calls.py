@@ -13,10 +13,11 @@ import time
 from . import _batch
 from ._errors import Error, Unavailable
 from ._fork import check_for_fork, watch_forks
-from ._publisher import event_body, publish_steps, wait_for_subscriptions
+from ._publisher import event_request, publish_steps, wait_for_subscriptions
 from ._session import GRACE_SECONDS, Session
 from ._tasks import run_on_thread, run_steps
 from ._waiting import Deadline, Signal
+from ._wire import Raw
 
 
 class _Call:
@@ -79,7 +80,7 @@ class _BatchRequest:
         self._trouble = Unavailable("no answer to POST batches: timed out", True)
         if not (calls := [each for each in self._calls if not each.is_over]):
             return []
-        batch = _batch.Batch(b"".join(each.entry for each in calls))
+        batch = Raw(b"".join(each.entry for each in calls))
         try:
             receipt = self._session.http.request_once("POST", "batches", batch, deadline)
         except Error as error:
@@ -113,8 +114,8 @@ class PublishCalls:
             if event_id := await self._wait(loop, call):
                 return event_id
         try:
-            body, deadline = event_body(topic, payload, after), Deadline(end - time.monotonic())
-            return await run_steps(session, publish_steps(session, body, deadline), deadline)
+            event, deadline = event_request(topic, payload, after), Deadline(end - time.monotonic())
+            return await run_steps(session, publish_steps(session, event, deadline), deadline)
         finally:
             self._advance(loop)
 

@@ -9,15 +9,17 @@ import threading
 import weakref
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 from . import _batch
 from ._background_log import background_log
 from ._errors import Closed, Error, Refused, Unavailable, log
 from ._fork import check_for_fork, start_thread, watch_forks
+from ._http import escape
 from ._session import Session
-from ._values import Json, to_base64
+from ._values import to_bytes
 from ._waiting import TO_THREAD, Deadline, Signal, Steps, run_blocking
+from ._wire import Raw
 
 BUFFER_BYTES_MAX = 1 << 20  # At the limit, `publish` waits.
 FAILURES_MAX = 1024  # At the limit, the last range grows, and counts as possibly sent.
@@ -66,8 +68,18 @@ def add_failure(failures: list[PublishFailure], new: PublishFailure) -> None:
         failures.append(new)
 
 
-def event_body(topic: str, payload: str | bytes, after: Sequence[str] = ()) -> Json:
-    return {"topic": topic, "payload_base64": to_base64(payload), "after": after}
+class EventRequest(NamedTuple):
+    """The request that publishes one event."""
+
+    path: str
+    body: Raw
+
+
+def event_request(topic: str, payload: str | bytes, after: Sequence[str] = ()) -> EventRequest:
+    path = f"events?topic={escape(topic)}"
+    for event_id in after:
+        path += f"&after={escape(event_id)}"
+    return EventRequest(path, Raw(to_bytes(payload)))
 
 
 def wait_for_subscriptions(session: Session, deadline: Deadline) -> None:
@@ -76,15 +88,15 @@ def wait_for_subscriptions(session: Session, deadline: Deadline) -> None:
         session.wait_until_ready(deadline)
 
 
-def publish_one(session: Session, body: Json, deadline: Deadline) -> str:
-    return run_blocking(publish_steps(session, body, deadline))
+def publish_one(session: Session, event: EventRequest, deadline: Deadline) -> str:
+    return run_blocking(publish_steps(session, event, deadline))
 
 
-def publish_steps(session: Session, body: Json, deadline: Deadline) -> Steps[str]:
+def publish_steps(session: Session, event: EventRequest, deadline: Deadline) -> Steps[str]:
     if session.has_waiting_parts:
         yield TO_THREAD
         wait_for_subscriptions(session, deadline)
-    receipt = yield from session.http.request_steps("POST", "events", body, deadline)
+    receipt = yield from session.http.request_steps("POST", *event, deadline)
     return str(receipt["id"])
 
 
@@ -196,20 +208,20 @@ class Publisher:
                     self._has_thread = False
                     return
                 entries = self._buffer.popleft()
-                batch = _batch.Batch(b"".join(entries))
+                batch = Raw(b"".join(entries))
                 self._buffer_bytes -= len(batch)
                 self._changed.notify()
             if cause := self._send(batch, len(entries)):
                 self._abandon(cause)
 
-    def _send(self, batch: _batch.Batch, count: int) -> Exception | None:
+    def _send(self, batch: Raw, count: int) -> Exception | None:
         """Returns an error only if further events would wait in vain."""
         error, is_away = self._post("batches", batch)
         if not _batch.needs_single_requests(error):
             self._settle(count, error)
             return error if is_away else None
         for topic, payload in _batch.read_entries(batch):
-            error, is_away = self._post("events", event_body(topic, payload))
+            error, is_away = self._post(*event_request(topic, payload))
             self._settle(1, error)
             if is_away:
                 return error

@@ -220,8 +220,8 @@ def to_base64(data: str | bytes) -> str:
 def bytes_at(data: Json, key: str) -> bytes | None:
     if f"{key}_base64" in data:
         return base64.b64decode(data[f"{key}_base64"])
-    text: str | None = data.get(key)
-    return None if text is None else text.encode()
+    found: str | bytes | None = data.get(key)
+    return found.encode() if isinstance(found, str) else found
 
 
 def read(kind: type[T], data: Json, **given: object) -> T:

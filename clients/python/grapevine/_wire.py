@@ -27,6 +27,10 @@ class Unreadable(Exception):
     """The bytes are no response of the daemon to a plain call."""
 
 
+class Raw(bytes):
+    """The body of a request that is not sent as JSON."""
+
+
 @dataclass(slots=True)
 class Response:
     status: int

@@ -287,7 +287,6 @@ class Client:
     record = _request(_client.Client.record)
     set_record = _request(_client.Client.set_record)
     delete_record = _request(_client.Client.delete_record)
-    put = _request(_client.Client.put)
     add = _request(_client.Client.add)
     change_set = _request(_client.Client.change_set)
     delete = _request(_client.Client.delete)
@@ -311,6 +310,11 @@ class Client:
         """A key of the shared map."""
         inner, deadline = self._inner, Deadline(self._inner._http.timeout)
         return await run_steps(inner._session, inner._get(key, deadline), deadline)
+
+    async def put(self, key: str, value: str | bytes, ttl: float | None = None) -> Entry:
+        """See `grapevine.Client.put`."""
+        inner, deadline = self._inner, Deadline(self._inner._http.timeout)
+        return await run_steps(inner._session, inner._put(key, value, ttl, deadline), deadline)
 
     def publisher(self) -> Publisher:
         """For many events: it buffers them, and sends them in batches."""

@@ -4,7 +4,7 @@ import contextlib
 
 from .._errors import Refused, Unavailable
 from .._http import Http
-from .._values import Json
+from .._publisher import EventRequest
 from .._waiting import Deadline
 from ._lossy_publisher import RESTART_SECONDS, with_socket
 
@@ -12,7 +12,7 @@ from ._lossy_publisher import RESTART_SECONDS, with_socket
 _RESPONSE_SECONDS = 6
 
 
-def publish_or_raise(http: Http, event: Json) -> None:
+def publish_or_raise(http: Http, event: EventRequest) -> None:
     """After an error the event is never published, unless that is Unavailable with `was_sent`.
 
     A request that the daemon's socket has taken cannot be withdrawn. So the event is written only
@@ -26,8 +26,6 @@ def publish_or_raise(http: Http, event: Json) -> None:
                 http.request_once("GET", "/v1/health", None, deadline)
         except Unavailable as failure:
             raise Unavailable(with_socket(http, f"the message was not sent: {failure}")) from None
-        http.request_once(
-            "POST", "events", event, Deadline(_RESPONSE_SECONDS, deadline.cancellation)
-        )
+        http.request_once("POST", *event, Deadline(_RESPONSE_SECONDS, deadline.cancellation))
 
     http.repeat("POST", attempt, deadline)

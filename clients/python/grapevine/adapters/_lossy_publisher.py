@@ -9,9 +9,8 @@ from .._background_log import background_log
 from .._errors import Error, Refused, Unavailable
 from .._fork import start_thread
 from .._http import Http
-from .._publisher import Publisher, publish_one
+from .._publisher import EventRequest, Publisher, publish_one
 from .._session import Session
-from .._values import Json
 from .._waiting import Deadline
 
 RESTART_SECONDS = 4  # A caller waits this long for a daemon that restarts.
@@ -26,7 +25,7 @@ class LossyPublisher(Publisher):
     its state again must not get an outdated event afterwards. One notice covers all losses so far.
     """
 
-    def __init__(self, session: Session, notice: Json) -> None:
+    def __init__(self, session: Session, notice: EventRequest) -> None:
         self._notice = notice
         super().__init__(session)
 

@@ -35,7 +35,7 @@ from .._batch import PAYLOAD_BYTES_MAX
 from .._client import Client
 from .._errors import Closed, Refused, log
 from .._fork import check_for_fork, start_thread, watch_forks
-from .._publisher import event_body
+from .._publisher import event_request
 from .._session import GRACE_SECONDS
 from .._subscription import Subscription
 from .._tasks import run_on_thread
@@ -109,7 +109,7 @@ class ChannelLayer:
         self._subscribed = concurrent.futures.Future[None]()
         self._subscribed.set_running_or_notify_cancel()  # A cancelled waiter must not cancel it.
         process = secrets.token_hex(8)
-        notice = event_body(f"{self._prefix}.all", msgpack.packb([process, MISSED, _NOTICE]))
+        notice = event_request(f"{self._prefix}.all", msgpack.packb([process, MISSED, _NOTICE]))
         self._publisher = LossyPublisher(self._client._session, notice)
         self._process = process
 
@@ -232,7 +232,7 @@ class ChannelLayer:
         self._deliver(to, name, packed)
         topic = f"{self._prefix}.{to}"
         if not self._has_made_channel:
-            session, event = self._client._session, event_body(topic, payload)
+            session, event = self._client._session, event_request(topic, payload)
             await run_on_thread(session, lambda: publish_or_raise(session.http, event))
         elif to == self._process or self._publisher.try_publish(topic, payload):
             await asyncio.sleep(0)  # A loop of sends must let the consumers read.
