@@ -3,6 +3,7 @@
 import functools
 import math
 import os
+import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self
 
@@ -14,7 +15,7 @@ from ._http import Http, escape
 from ._keys import FollowedKeys, wait_for_copies
 from ._lookup import Lookup
 from ._publisher import Publisher, close_publishers, event_request, publish_one
-from ._queries import Handler
+from ._queries import Handler, Reply
 from ._registration import Registration
 from ._session import Session
 from ._subscription import Subscription
@@ -237,23 +238,40 @@ class Client:
         timeout: float = 2,
     ) -> QueryResult:
         """Asks all members, or those that match conditions such as "dc=fra"."""
+        deadline = self._http.deadline(timeout)
+        return run_blocking(self._ask(name, payload, where, timeout, deadline))
+
+    def serve(self, name: str, answer: Callable[[Query], str | bytes]) -> Handler:
+        """Answers the queries of this name, each on a thread."""
+
+        def run(reply: Reply) -> None:
+            with reply as query:
+                run_blocking(reply.send(answer(query), self._http.deadline()))
+
+        def start(reply: Reply) -> None:
+            threading.Thread(target=run, args=[reply], daemon=True).start()
+
+        return self._serve(name, start)
+
+    def _serve(self, name: str, start: Callable[[Reply], object]) -> Handler:
+        self._session.add(handler := Handler(self._session, name, start))
+        return handler
+
+    def _ask(
+        self, name: str, payload: str | bytes, where: Sequence[str], timeout: float, until: Deadline
+    ) -> Steps[QueryResult]:
         body = {
             "name": name,
             "payload_base64": to_base64(payload),
             "filter": _texts(where),
             "timeout_ms": math.ceil(timeout * 1000),
         }
-        result = self._http.request("POST", "queries", body, self._http.deadline(timeout))
+        result = yield from self._http.request_steps("POST", "queries", body, until)
         answers = [
             Answer(each["member"]["name"], bytes_at(each, "payload") or b"")
             for each in result["answers"]
         ]
         return QueryResult(answers, {each["name"]: each["reason"] for each in result["missing"]})
-
-    def serve(self, name: str, answer: Callable[[Query], str | bytes]) -> Handler:
-        """Answers the queries of this name."""
-        self._session.add(handler := Handler(self._session, name, answer))
-        return handler
 
     def _close(self, error: BaseException | None, timeout: float | None) -> None:
         deadline = Deadline.of_call(math.inf if timeout is None else timeout)

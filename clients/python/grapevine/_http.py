@@ -25,7 +25,7 @@ from ._waiting import TO_THREAD, Deadline, Signal, Steps, run_blocking
 from ._wire import HEAD_BYTES_MAX, Raw, Response, ResponseReader, Unreadable, format_request
 
 _T = TypeVar("_T")
-_IDLE_CONNECTIONS_MAX = 8
+_IDLE_CONNECTIONS_MAX = 32  # A task needs a thread to connect, so a burst of tasks keeps its own.
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
 _ANSWER_SECONDS = 0.1  # A repetition with less time would only make its outcome unknown.
 _READ_BYTES = (64 << 10) + HEAD_BYTES_MAX  # One read takes the largest value with its head.

@@ -57,7 +57,7 @@ async def run_on_thread(
         raise
 
 
-async def run_steps(session: _session.Session, steps: Steps[_T], deadline: Deadline) -> _T:
+async def run_steps(session: _session.Session | None, steps: Steps[_T], deadline: Deadline) -> _T:
     """Runs a request on the loop for as long as it waits only for its response."""
     loop = asyncio.get_running_loop()
     try:

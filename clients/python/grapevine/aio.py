@@ -6,6 +6,7 @@ repeated, but may have had its effect.
 
 import asyncio
 import contextlib
+import contextvars
 import functools
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
@@ -16,7 +17,7 @@ from ._batch import entry_of
 from ._errors import Closed, NoAnswer, NotSent
 from ._publish_calls import PublishCalls
 from ._tasks import run_on_thread, run_steps, wait_for
-from ._values import DrainResult, Entry, Health, Instance, Item, KeyChange, Query
+from ._values import DrainResult, Entry, Health, Instance, Item, KeyChange, Query, QueryResult
 from ._waiting import Deadline
 
 __all__ = [
@@ -28,6 +29,9 @@ __all__ = [
     "Registration",
     "Subscription",
 ]
+
+# The daemon accepts so many open queries of any size. At the limit, further calls of a loop wait.
+_OPEN_QUERIES_MAX = 32
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -280,6 +284,8 @@ class Client:
             timeout=timeout,
         )
         self._calls = PublishCalls(self._inner._session)
+        # A semaphore works in one loop only, so it is replaced when another loop asks.
+        self._query_room: tuple[asyncio.AbstractEventLoop, asyncio.Semaphore] | None = None
 
     ready = _request(_client.Client.ready)
     request = _request(_client.Client.request)
@@ -291,7 +297,6 @@ class Client:
     change_set = _request(_client.Client.change_set)
     delete = _request(_client.Client.delete)
     entries = _request(_client.Client.entries)
-    ask = _request(_client.Client.ask)
     subscribe = _part(_client.Client.subscribe, Subscription)
     follow = _part(_client.Client.follow, FollowedKeys)
     register = _part(_client.Client.register, Registration)
@@ -328,17 +333,43 @@ class Client:
                 await _wait(inner, *wait)
         return Lookup(inner)
 
+    async def ask(
+        self,
+        name: str,
+        payload: str | bytes = b"",
+        *,
+        where: Sequence[str] = (),
+        timeout: float = 2,
+    ) -> QueryResult:
+        """Asks all members, or those that match conditions such as "dc=fra"."""
+        inner, loop = self._inner, asyncio.get_running_loop()
+        deadline = Deadline(inner._http.timeout + timeout)
+        if not (room := self._query_room) or room[0] is not loop:
+            room = self._query_room = loop, asyncio.Semaphore(_OPEN_QUERIES_MAX)
+        async with room[1]:
+            steps = inner._ask(name, payload, where, timeout, deadline)
+            return await run_steps(inner._session, steps, deadline)
+
     async def serve(self, name: str, answer: Callable[[Query], Awaitable[str | bytes]]) -> Handler:
         """Answers the queries of this name."""
-        loop = asyncio.get_running_loop()
+        loop, http = asyncio.get_running_loop(), self._inner._http
+        tasks: set[asyncio.Task[None]] = set()  # A loop holds its tasks only weakly.
 
-        async def on_loop(query: Query) -> str | bytes:
-            return await answer(query)
+        async def run(reply: _queries.Reply) -> None:
+            with reply as query:
+                result, deadline = await answer(query), Deadline(http.timeout)
+                # The client's own queries may hold all its threads while they wait for this.
+                await run_steps(None, reply.send(result, deadline), deadline)
 
-        def on_thread(query: Query) -> str | bytes:
-            return asyncio.run_coroutine_threadsafe(on_loop(query), loop).result()
+        def start_task(reply: _queries.Reply) -> None:
+            tasks.add(task := loop.create_task(run(reply)))
+            task.add_done_callback(tasks.discard)
 
-        return Handler(await _open(self, lambda: self._inner.serve(name, on_thread)))
+        def start(reply: _queries.Reply) -> None:
+            # The variables of the stream's thread are not for the application.
+            loop.call_soon_threadsafe(start_task, reply, context=contextvars.Context())
+
+        return Handler(await _open(self, lambda: self._inner._serve(name, start)))
 
     async def __aenter__(self) -> Self:
         return self
