@@ -12,12 +12,12 @@ from typing import Self
 from ._balancer import Attempts, Balancer, by_weight
 from ._errors import Closed, NoAnswer, NoInstance, NotSent, Refused, Unavailable, log
 from ._fork import check_for_fork, start_thread
+from ._owners import Owners
 from ._saved_list import SavedList
 from ._session import Part, Session, is_denial
 from ._values import Instance, Json, T, read
 from ._waiting import Deadline, Signal
 
-_MASK = (1 << 64) - 1
 _OWN_LIST_SECONDS_MAX = 2  # After that, the child of a fork uses the list of its parent.
 _FIRST_LIST_SECONDS_MAX = 1  # After that, a lookup uses the saved list.
 _RESTART_SECONDS_MAX = 4
@@ -44,6 +44,7 @@ class SharedList(Part):
         self.version = 0
         self.balancer = Balancer()
         self.available: dict[str, Instance] = {}  # Also those that this host avoids.
+        self.owners = Owners(self.available)  # It catches up with `available` when it is needed.
         self.saved = SavedList(session.http.settings, name, tags)
         self._chosen: dict[str, Instance] = {}
         self._as_sent: dict[str, Json] = {}  # With the fields that `Instance` does not have.
@@ -245,13 +246,10 @@ class Lookup:
 
     def owner(self, key: str) -> Instance | None:
         """The same as `grapevine owners KEY --service NAME`, in every language."""
-        found, wanted = self._use().available, _hash(key)
-
-        def score(name: str) -> int:
-            own, draws = _hash(name), found[name].weight
-            return max(_scatter(wanted ^ _scatter(own + draw)) for draw in range(draws))
-
-        return found[max(found, key=score)] if found else None
+        shared = self._use()
+        if (owners := shared.owners).instances is not shared.available:
+            owners = shared.owners = Owners(shared.available)
+        return owners.of(key)
 
     def pick(self) -> Instance | None:
         """By their weights, without those that have failed recently, unless all have."""
@@ -401,19 +399,3 @@ def _key_of(data: Json) -> str:
 
 def _distance(instance: Instance) -> float:
     return math.inf if instance.rtt_us is None else instance.rtt_us
-
-
-def _scatter(value: int) -> int:
-    """One step of splitmix64."""
-    value = (value + 0x9E3779B97F4A7C15) & _MASK
-    value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9 & _MASK
-    value = (value ^ value >> 27) * 0x94D049BB133111EB & _MASK
-    return value ^ value >> 31
-
-
-def _hash(text: str) -> int:
-    """FNV-1a, scattered."""
-    value = 0xCBF29CE484222325
-    for byte in text.encode():
-        value = (value ^ byte) * 0x100000001B3 & _MASK
-    return _scatter(value)
