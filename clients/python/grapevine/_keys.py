@@ -1,7 +1,7 @@
 """Following the keys below a prefix of the shared map."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from ._background_log import background_log
 from ._errors import Error, Refused, Unavailable, log
@@ -14,6 +14,8 @@ _FIRST_KEYS_SECONDS_MAX = 1  # After that, the option `saved` uses the file.
 _OWN_WRITE_SECONDS_MAX = 1
 _OWN_WRITE_CHECK_SECONDS = 0.02  # A copy usually has a write within a millisecond.
 
+_Entries = dict[str, Entry | None]  # None means that the key does not exist.
+
 
 class FollowedKeys(Part):
     """A copy of the keys below a prefix. Reads use whole keys, and do not wait for the daemon."""
@@ -23,8 +25,8 @@ class FollowedKeys(Part):
 
     def __init__(self, session: Session, prefix: str, saved: bool = False) -> None:
         super().__init__(session, {"prefix": prefix})
-        self._current: dict[str, Entry] = {}  # Replaced, never changed.
-        self._reported = self._current
+        self._current: _Entries = {}
+        self._reported: _Entries = {}  # The keys that have changed, as `changes` last saw them.
         self._saved = SavedKeys(session.http.settings, prefix) if saved else None
         self._as_sent: dict[str, Json] = {}  # What the file gets.
         self._is_known = False
@@ -48,7 +50,7 @@ class FollowedKeys(Part):
     @property
     def entries(self) -> list[Entry]:
         """Sorted by key."""
-        return sorted(self._use().values(), key=lambda entry: entry.key)
+        return sorted(filter(None, self._use().copy().values()), key=lambda entry: entry.key)
 
     @property
     def is_stale(self) -> bool:
@@ -72,16 +74,13 @@ class FollowedKeys(Part):
         return []
 
     def _has_news(self) -> bool:
-        return self._current is not self._reported
+        return bool(self._reported)
 
     def _poll(self) -> list[KeyChange]:
         with self._session.lock:
-            old, new = self._reported, self._current
-            self._reported = new
-        keys = (key for key in old.keys() | new.keys() if old.get(key) is not new.get(key))
-        return [
-            KeyChange(key, new.get(key)) for key in sorted(keys) if old.get(key) != new.get(key)
-        ]
+            old, self._reported = self._reported, {}
+            new = {key: self._current.get(key) for key in old}
+        return [KeyChange(key, new[key]) for key in sorted(old) if old[key] != new[key]]
 
     def _open(self, tolerates_oversize: bool = False) -> None:
         """With the option, a prefix above the daemon's limit begins with the saved copy."""
@@ -111,7 +110,7 @@ class FollowedKeys(Part):
             tolerated = (503, 422) if tolerates_oversize else (503,)
             if self._problem and self._problem.status not in tolerated:
                 raise self._problem
-            self._current = {data["key"]: read_entry(data) for data in found or ()}
+            self._apply((), found or [])
             self._is_known = found is not None
         log.warning(
             "grapevine: the keys below '%s' begin with %s: %s",
@@ -138,7 +137,7 @@ class FollowedKeys(Part):
     def _is_answered(self) -> bool:
         return self._is_known or (self._problem is not None and self._problem.status != 503)
 
-    def _use(self) -> dict[str, Entry]:
+    def _use(self) -> _Entries:
         self._session.resume()
         if self._is_inherited:  # No thread has followed the changes since the fork.
             self._changed.wait(
@@ -167,12 +166,21 @@ class FollowedKeys(Part):
             texts = (why.get(name, "") for name in ("detail", "cure", "field"))
             self._listed_in, self._problem = None, Refused(why["status"], *texts)
         elif item["type"] == "keys":
-            found = {} if item["is_whole"] else dict(self._current)
-            for key in item["removed"]:
-                found.pop(key, None)
-            found.update((data["key"], read_entry(data)) for data in item["changed"])
-            self._current, self._is_known = found, True
+            self._apply(self._current if item["is_whole"] else item["removed"], item["changed"])
+            self._is_known = True
             self._listed_in = self._session.id or None
+
+    def _apply(self, removed: Iterable[str], changed: list[Json]) -> None:
+        changes: _Entries = dict.fromkeys(removed)
+        changes.update((data["key"], read_entry(data)) for data in changed)
+        for key, entry in changes.items():
+            if self._reported.setdefault(key, self._current.get(key)) is entry:
+                del self._reported[key]  # A key that has come and gone must keep no memory.
+        # Readers take no lock. This one step shows them all changes at once, also the deletions.
+        self._current.update(changes)
+        for key, entry in changes.items():
+            if entry is None:
+                del self._current[key]
 
 
 def wait_for_copies(
