@@ -25,6 +25,7 @@ async function contentThatWouldBeLostIsATypeError(): Promise<void> {
   assert.equal((await client.get("k"))?.text, "old");
   for (const call of [
     () => client.get({ id: 7 } as never),
+    () => client.publish(undefined as never),
     () => client.subscribe(/a/ as never),
     () => client.subscribe({ topic: "a" } as never),
     () => client.subscribe(new Set("a") as never),

@@ -70,7 +70,7 @@ async function tooManyFailuresBecomeOneDoubtfulRange(client: Client): Promise<vo
   for (let number = 0; number <= 1024; number++) await publisher.publish("t");
   for (let number = 0; number <= 1024; ) {
     const request = await nextRequest();
-    if (request.body.startsWith("{")) request.answer(number++ % 2 ? 400 : 403);
+    if (request.body === "") request.answer(number++ % 2 ? 400 : 403);
     else request.answer(422);
   }
   await assert.rejects(publisher.close(), ({ failures }: PublishError) => {

@@ -136,6 +136,21 @@ async function anyOtherResponseIsAnErrorWithItsCauseAndIsNotAskedForAgain(): Pro
     for (const text of texts) await expectFailure("GET", writing(text), cause);
 }
 
+async function aBodyThatDiffersFromTheSizeOfItsValueIsAnError(): Promise<void> {
+  await using client = new Client({ url, overlay: "test" });
+  for (const [size, rest, message] of [
+    ["2", "\nx", /has 37 bytes, but its document describes 38/],
+    ["2", "\nxyz", /has 39 bytes, but its document describes 38/],
+    ["0", "", /document has no end/],
+    ["-1", "\n", /no valid size/],
+    ["null", "\n", /no valid size/],
+  ] as const) {
+    const body = `{"type": "value", "value_bytes": ${size}}${rest}`;
+    onRequest = writing(response("200 OK", body, "content-type: application/octet-stream\r\n"));
+    await assert.rejects(client.get("k"), message);
+  }
+}
+
 async function aResponseCanBeCutOrSplitAtAnyByte(): Promise<void> {
   const expectCut = (text: string) =>
     expectFailure("POST", (socket) => socket.end(text, "latin1"), "socket hang up");
@@ -220,8 +235,9 @@ async function eachKindOfResponseOfTheDaemonIsReadWithoutNodesClient(): Promise<
   const onParsed = () => count++;
   subscribe("http.client.response.finish", onParsed);
   await Promise.all(["a", "b", "c"].map((topic) => client.publish(topic)));
-  await client.put("key", "value");
-  assert.equal((await client.get("key"))?.text, "value");
+  const written = await client.put("key", Buffer.from("value"), Infinity);
+  assert.deepEqual([written.text, written.value], ["value", new TextEncoder().encode("value")]);
+  assert.deepEqual([await client.get("key"), await client.entries()], [written, [written]]);
   assert.equal(await client.request("HEAD", "state/key"), undefined);
   await client.delete("key");
   assert.equal(await client.get("key"), undefined);
@@ -242,6 +258,7 @@ await aWholeResponseIsReadAndKeepsItsConnection();
 await aResponseCanCloseItsConnection();
 await aRefusalHasItsFieldsAndKeepsItsConnection();
 await anyOtherResponseIsAnErrorWithItsCauseAndIsNotAskedForAgain();
+await aBodyThatDiffersFromTheSizeOfItsValueIsAnError();
 await aResponseCanBeCutOrSplitAtAnyByte();
 await laterBytesAreNoResponseToTheNextRequest();
 await anInterruptedCallLeavesItsResponseToNoOther();

@@ -55,7 +55,6 @@ function idOf(publisher: string, epoch: number, sequence: number, channel?: numb
   return `${publisher}-${epoch}-${sequence}${channel ? `-${channel}` : ""}`;
 }
 
-/** The body of a request that is not sent as JSON. */
 export class OutgoingBatch {
   count = 0;
   size = 0;

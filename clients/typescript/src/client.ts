@@ -1,5 +1,6 @@
 import {
   checkAskOptions,
+  checkBytes,
   checkJson,
   escape,
   ignoredCallback,
@@ -17,6 +18,7 @@ import { refuseNamespace } from "./namespace.js";
 import { PublishCalls } from "./publish_calls.js";
 import { Publisher, type Senders } from "./publisher.js";
 import { Handler } from "./queries.js";
+import { withValue } from "./raw_values.js";
 import { SavedCopy } from "./saved_copy.js";
 import { Registration } from "./services.js";
 import { Session } from "./session.js";
@@ -36,7 +38,7 @@ import type {
   Service,
 } from "./values.js";
 import { abortable, type Limits } from "./waiting.js";
-import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
+import { encoder, RawBody, readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 
 export const CLIENT_OPTIONS = "overlay url token tokenFile state ca timeoutMs onError".split(" ");
@@ -167,10 +169,15 @@ export class Client extends Closable {
 
   /** A key of the shared map. */
   async get(key: string, options?: AbortableOrIndex): Promise<Entry | undefined> {
+    refuseCallbacks(options);
     const limits = this.#http.limits(options?.signal);
-    return this.#get<WireEntry>(`state/${escape(key)}`, options)
-      .then((first) => this.#whole(first, limits))
-      .catch(allowMissingKey);
+    const path = `state/${escape(key)}?raw=1`;
+    try {
+      const entry = await this.#http.request<Entry>("GET", path, undefined, limits);
+      return lacksElements(entry) ? await this.#whole(entry, limits) : entry;
+    } catch (error) {
+      return allowMissingKey(error);
+    }
   }
 
   /** Waits for the present keys that begin with `prefix`, and keeps a copy of them current. */
@@ -184,10 +191,16 @@ export class Client extends Closable {
 
   /** With `ttlMs` the value expires. It waits up to a second until followed keys have it. */
   async put(key: string, value: Data, ttlMs?: number, options?: Abortable): Promise<Entry> {
-    refuseCallbacks(ttlMs);
+    refuseCallbacks(ttlMs, options);
     const limits = this.#http.limits(options?.signal);
-    const body = { value_base64: toBase64(value), ttl_ms: ttlMs };
-    const entry = await this.#change(key, body, options);
+    // The entry has these bytes, and the caller may change its own array meanwhile.
+    const bytes =
+      typeof value === "string" ? encoder.encode(value) : new Uint8Array(checkBytes(value));
+    const ttl = JSON.stringify(ttlMs ?? null); // Infinity means no expiry too.
+    let path = `state/${escape(key)}?with_value=0`;
+    if (ttl !== "null") path += `&ttl_ms=${escape(ttl)}`;
+    const written = await this.#http.request<Entry>("PUT", path, new RawBody(bytes), limits);
+    const entry = withValue(written, bytes);
     await waitForCopies(this.#session, entry, limits);
     return entry;
   }
@@ -215,12 +228,14 @@ export class Client extends Closable {
     refuseCallbacks(prefix, options);
     const limits = this.#http.limits(options?.signal);
     const found: Entry[] = [];
-    let page: { entries: WireEntry[]; next: string | null } = { entries: [], next: "" };
+    let page: { entries: Entry[]; next: string | null } = { entries: [], next: "" };
     while (page.next !== null) {
-      const query = `limit=1000&prefix=${escape(prefix)}&after=${escape(page.next)}`;
+      const query = `raw=1&limit=1000&prefix=${escape(prefix)}&after=${escape(page.next)}`;
       page = await this.#http.request("GET", `state?${query}`, undefined, limits);
       for (const first of page.entries) {
-        const entry = await this.#whole(first, limits).catch(allowMissingKey);
+        const entry = lacksElements(first)
+          ? await this.#whole(first, limits).catch(allowMissingKey)
+          : first;
         if (entry) found.push(entry);
       }
     }
@@ -256,15 +271,19 @@ export class Client extends Closable {
   }
 
   /** Reads the further pages of a set, which can be deleted or replaced meanwhile. */
-  async #whole(page: WireEntry, limits: Limits): Promise<Entry> {
-    if ((page.element_count ?? 0) <= (page.elements?.length ?? 0)) return readEntry(page);
+  async #whole(page: Entry, limits: Limits): Promise<Entry> {
     const elements: string[] = [];
     while (page.elements?.length) {
       elements.push(...page.elements);
-      const path = `state/${escape(page.key)}?elements_after=${escape(elements.at(-1) ?? "")}`;
-      page = await this.#http.request("GET", path, undefined, limits);
+      const query = `raw=1&elements_after=${escape(elements.at(-1) ?? "")}`;
+      page = await this.#http.request(
+        "GET",
+        `state/${escape(page.key)}?${query}`,
+        undefined,
+        limits,
+      );
     }
-    return readEntry(page.elements ? { ...page, elements, element_count: elements.length } : page);
+    return page.elements ? { ...page, elements, element_count: elements.length } : page;
   }
 
   #get<T>(path: string, options?: Abortable): Promise<T> {
@@ -278,4 +297,8 @@ export class Client extends Closable {
   async #change(key: string, body: object, options?: Abortable): Promise<Entry> {
     return readEntry(await this.request<WireEntry>("PUT", `state/${escape(key)}`, body, options));
   }
+}
+
+function lacksElements({ element_count = 0, elements }: Entry): boolean {
+  return element_count > (elements?.length ?? 0);
 }

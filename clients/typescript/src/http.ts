@@ -1,5 +1,4 @@
 // Requests to the daemon, and the rules for repeating them.
-import { OutgoingBatch } from "./batch.js";
 import { browserPlatform } from "./browser.js";
 import { Closed, Refused, toError, Unavailable, UnknownOutcome } from "./errors.js";
 import {
@@ -10,6 +9,7 @@ import {
   type Outgoing,
   type Platform,
 } from "./platform.js";
+import { readRawValues } from "./raw_values.js";
 import type { Options } from "./values.js";
 import {
   abortable,
@@ -20,7 +20,9 @@ import {
   runAt,
   sleep,
 } from "./waiting.js";
-import { decoder, joinBytes } from "./wire.js";
+import { decoder, joinBytes, RawBody } from "./wire.js";
+
+const RAW_TYPE = "application/octet-stream";
 
 /** `extraMs` is the time that the daemon may take on purpose. */
 type RequestLimits = Limits & { extraMs?: number };
@@ -137,9 +139,9 @@ export class Http {
     if (!known) abort.signal.throwIfAborted();
     if (isRelative) path = this.#belowOverlay(path);
     const headers = headersWith(to.token);
-    const isBatch = content instanceof OutgoingBatch;
-    const body = isBatch ? content.bytes : JSON.stringify(content);
-    if (body) headers["content-type"] = isBatch ? "application/octet-stream" : "application/json";
+    const isRaw = content instanceof RawBody;
+    const body = isRaw ? content.bytes : JSON.stringify(content);
+    if (body) headers["content-type"] = isRaw ? RAW_TYPE : "application/json";
     const request = { method, headers, body, abort };
     const response = await platform.send(to, path, request).catch(noAnswer);
     const { status } = response;
@@ -232,9 +234,10 @@ async function contentOf(method: string, response: Incoming): Promise<unknown> {
   try {
     const pieces: Uint8Array[] = [];
     await response.read((piece) => void pieces.push(piece));
+    const type = method === "HEAD" ? "" : response.header("content-type");
+    if (type === RAW_TYPE) return readRawValues(joinBytes(pieces));
     const text = decoder.decode(joinBytes(pieces));
-    const isJson = response.header("content-type").includes("json") && method !== "HEAD";
-    return isJson ? JSON.parse(text) : text || undefined;
+    return type.includes("json") ? JSON.parse(text) : text || undefined;
   } catch (error) {
     noAnswer(error);
   }

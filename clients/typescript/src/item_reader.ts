@@ -1,8 +1,7 @@
 import { readEntries } from "./batch.js";
-import { decoder, joinBytes, type WireBatch, type WireItem } from "./wire.js";
+import { decoder, joinBytes, LINE_FEED, type WireBatch, type WireItem } from "./wire.js";
 
 const LINE_BYTES_MAX = 64 << 20; // Also of a batch. At the limit, the stream ends.
-const LINE_FEED = 10;
 
 /** Finds the items in the bytes of a session. An item that is cut comes again in the next one. */
 export class ItemReader {

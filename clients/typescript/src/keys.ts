@@ -3,7 +3,7 @@ import type { SavedCopy } from "./saved_copy.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Entry, FollowOptions, Item } from "./values.js";
 import { endsInTime, type Limits, msUntil } from "./waiting.js";
-import { readEntry, type WireEntry, type WireItem } from "./wire.js";
+import { readEntry, type WireItem } from "./wire.js";
 
 // All libraries have these values: see clients/conformance/README.md.
 const FIRST_KEYS_MS = 1000;
@@ -171,13 +171,13 @@ export async function waitForCopies(session: Session, write: Entry, limits: Limi
   const { signal } = limits;
   try {
     let version: string | undefined = write.version;
-    const path = `state/${encodeURIComponent(write.key)}`;
+    const path = `state/${encodeURIComponent(write.key)}?raw=1`;
     for (const copy of copies) {
       const hasWrite = () => !copy.lacks(write.key, version);
       while (!(await copy.changed.until(hasWrite, OWN_WRITE_CHECK_MS, signal))) {
         if (!msUntil(deadline)) return;
         // Versions have no order, and the copy may have skipped this one.
-        const read = session.http.requestOnce<WireEntry>("GET", path, undefined, {
+        const read = session.http.requestOnce<Entry>("GET", path, undefined, {
           deadline,
           signal,
         });

@@ -15,7 +15,7 @@ import { Unavailable } from "./errors.js";
 import type { Session } from "./session.js";
 import type { Data } from "./values.js";
 import { abortable, Condition, type Limits, msUntil, runAt } from "./waiting.js";
-import { encodeBriefly, encoder, eventBody } from "./wire.js";
+import { encodeBriefly, encoder, eventRequest, RawBody } from "./wire.js";
 
 const ANSWER_MS = 2000; // A daemon that works answers within this time.
 const TOO_LATE = "the time was over before the request could be sent";
@@ -42,7 +42,7 @@ export class PublishCalls {
     const result = new Promise<string>((resolve, reject) => {
       // The caller may change its arrays while the call waits.
       const payload =
-        typeof data === "string" ? encodeBriefly(data) : Uint8Array.from(checkBytes(data));
+        typeof data === "string" ? encodeBriefly(data) : new Uint8Array(checkBytes(data));
       const { deadline } = this.session.http.limits();
       const call: Call = {
         topic,
@@ -105,8 +105,8 @@ export class PublishCalls {
   async #sendOne(call: Call): Promise<string> {
     if (!msUntil(call.deadline)) throw new Unavailable(TOO_LATE);
     await this.session.waitForSubscriptions(call);
-    const body = eventBody(call.topic, call.payload, call.after);
-    return (await this.session.http.request<{ id: string }>("POST", "events", body, call)).id;
+    const [path, body] = eventRequest(call.topic, call.payload, call.after);
+    return (await this.session.http.request<{ id: string }>("POST", path, body, call)).id;
   }
 
   /**
@@ -129,8 +129,9 @@ export class PublishCalls {
       for (const { name, payload } of sent) batch.add(name!, payload);
       trouble = new Unavailable("no answer from the daemon: timed out", true);
       try {
+        const body = new RawBody(batch.bytes);
         const ids = idsOf(
-          await this.session.http.requestOnce<Receipt>("POST", "batches", batch, limits),
+          await this.session.http.requestOnce<Receipt>("POST", "batches", body, limits),
         );
         sent.forEach((call, index) => call.resolve(ids[index]!));
       } catch (error) {

@@ -13,7 +13,7 @@ import { addFailure, PublishError, type PublishFailure } from "./publish_error.j
 import type { Session } from "./session.js";
 import type { Abortable, Data } from "./values.js";
 import { Condition, msUntil, pauseMs, sleep } from "./waiting.js";
-import { encoder, eventBody } from "./wire.js";
+import { encoder, eventRequest, RawBody } from "./wire.js";
 
 const BUFFER_BYTES_MAX = 1 << 20; // At the limit, `publish` waits.
 const BUSY_MS_MAX = 60_000; // The daemon stops waiting for a slow member after 30 seconds.
@@ -109,20 +109,20 @@ export class Publisher extends Closable {
   }
 
   async #send(batch: OutgoingBatch): Promise<Outcome> {
-    const whole = await this.#post("batches", batch);
+    const whole = await this.#post("batches", new RawBody(batch.bytes));
     if (!needsSingleRequests(whole.error)) {
       this.#settle(batch.count, whole.error);
       return whole;
     }
     for (const [topic, payload] of readEntries(batch.bytes)) {
-      const outcome = await this.#post("events", eventBody(topic, payload));
+      const outcome = await this.#post(...eventRequest(topic, payload));
       this.#settle(1, outcome.error);
       if (outcome.isAway) return outcome;
     }
     return {};
   }
 
-  async #post(path: string, body: object): Promise<Outcome> {
+  async #post(path: string, body: RawBody): Promise<Outcome> {
     const { http } = this.session;
     for (const busyUntil = performance.now() + BUSY_MS_MAX; ; ) {
       const limits = http.limits();

@@ -1,5 +1,5 @@
 // The daemon's JSON, where it differs from what applications get.
-import { checkBytes } from "./arguments.js";
+import { checkBytes, wrongType } from "./arguments.js";
 import type { Check, Data, Entry, Event, Instance, Item, Payload } from "./values.js";
 
 export type WirePayload = { payload?: string; payload_base64?: string };
@@ -32,6 +32,7 @@ export type WireItem = { subscription?: string; cursor?: string; cause?: string 
   | { type: "position" | "paused" | "drain" | "removed" }
 );
 
+export const LINE_FEED = 10;
 export const encoder = new TextEncoder();
 export const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -66,8 +67,21 @@ export function toBase64(data: Data): string {
   return btoa(letters);
 }
 
-export function eventBody(topic: string, payload: Data, after: string[] = []): object {
-  return { topic, payload_base64: toBase64(payload), after };
+/** The body of a request that is not sent as JSON. */
+export class RawBody {
+  constructor(readonly bytes: Uint8Array) {}
+}
+
+/** The request that publishes one event. */
+export function eventRequest(
+  topic: string,
+  payload: Uint8Array,
+  after: string[] = [],
+): [path: string, body: RawBody] {
+  if (typeof topic !== "string") throw wrongType(topic, "a string as the topic");
+  let path = `events?topic=${encodeURIComponent(topic)}`;
+  for (const id of after) path += `&after=${encodeURIComponent(id)}`;
+  return [path, new RawBody(payload)];
 }
 
 export function readPayload({ payload: text = "", payload_base64 }: WirePayload): Payload {
