@@ -1,5 +1,6 @@
 // Which instance gets a request, and when it is repeated. It has no clock and no connection.
 import { NoAnswer, NotSent } from "./errors.js";
+import { Owners } from "./owners.js";
 import type { Instance } from "./values.js";
 
 // All libraries have these values: see "Calls" in clients/conformance/README.md.
@@ -25,12 +26,18 @@ export class Balancer {
   readonly #failedAt = new Map<string, number>();
   #budget = BUDGET_MAX;
   #calls = 0;
+  #owners?: Owners;
+
+  get owners(): Owners {
+    return (this.#owners ??= new Owners(this.byKey));
+  }
 
   update(changed: Instance[], removed: string[]): void {
     for (const key of removed) this.byKey.delete(key);
     for (const each of changed) this.byKey.set(keyOf(each), each);
     this.byKey = new Map([...this.byKey].sort(([one], [other]) => (one < other ? -1 : 1)));
     this.usable = [...this.byKey.values()].filter((each) => !each.is_avoided);
+    this.#owners = undefined;
     for (const key of this.#failedAt.keys()) if (!this.#isUsable(key)) this.#failedAt.delete(key);
   }
 

@@ -4,7 +4,6 @@ import { Closed } from "./errors.js";
 import type { SharedList } from "./shared_lists.js";
 import type { Abortable, CallOptions, Instance } from "./values.js";
 import { abortable, msUntil, runAt } from "./waiting.js";
-import { encoder } from "./wire.js";
 
 /** A copy of the chosen instances of a service. Pickers return undefined if it is empty. */
 export class Lookup extends Closable implements AsyncIterable<Instance[]> {
@@ -107,17 +106,7 @@ export class Lookup extends Closable implements AsyncIterable<Instance[]> {
 
   /** The same as `grapevine owners KEY --service NAME`, in every language. */
   owner(key: string): Instance | undefined {
-    const wanted = hash(key);
-    let best = -1n;
-    let owner: Instance | undefined;
-    for (const [name, instance] of this.#use().byKey) {
-      const own = hash(name);
-      for (let draw = 0n; draw < instance.weight; draw++) {
-        const score = scatter(wanted ^ scatter(own + draw));
-        if (score > best) [best, owner] = [score, instance];
-      }
-    }
-    return owner;
+    return this.#use().owners.of(key);
   }
 
   /** Waits for at least `count` instances. False after the timeout, or when it is closed. */
@@ -147,21 +136,4 @@ export class Lookup extends Closable implements AsyncIterable<Instance[]> {
     const isInTime = await this.#list.until(() => this.#isClosed || isDone(), timeoutMs, signal);
     return isInTime && !this.#isClosed;
   }
-}
-
-/** One step of splitmix64. */
-function scatter(value: bigint): bigint {
-  value = BigInt.asUintN(64, value + 0x9e3779b97f4a7c15n);
-  value = BigInt.asUintN(64, (value ^ (value >> 30n)) * 0xbf58476d1ce4e5b9n);
-  value = BigInt.asUintN(64, (value ^ (value >> 27n)) * 0x94d049bb133111ebn);
-  return value ^ (value >> 31n);
-}
-
-/** FNV-1a, scattered. */
-function hash(text: string): bigint {
-  let value = 0xcbf29ce484222325n;
-  for (const byte of encoder.encode(text)) {
-    value = BigInt.asUintN(64, (value ^ BigInt(byte)) * 0x100000001b3n);
-  }
-  return scatter(value);
 }
