@@ -12,8 +12,9 @@ const OWN_WRITE_CHECK_MS = 20;
 
 /** A copy of the keys below a prefix. Reads use whole keys, and do not wait. */
 export class FollowedKeys extends Part {
-  #current = new Map<string, Entry>(); // Replaced, never changed.
-  #reported = this.#current;
+  readonly #current = new Map<string, Entry>();
+  /** The keys that have changed, as `changes` last saw them. */
+  readonly #reported = new Map<string, Entry | undefined>();
   #isKnown = false;
   #listedInSession?: string;
   #problem?: Refused;
@@ -59,12 +60,10 @@ export class FollowedKeys extends Part {
 
   /** Waits for keys that differ from the last call; at first all do. Empty when it is closed. */
   async changes({ signal }: Abortable = {}): Promise<Extract<Item, { type: "key" }>[]> {
-    while (await this.until(() => this.#current !== this.#reported, undefined, signal)) {
-      const [old, now] = [this.#reported, this.#current];
-      this.#reported = now;
-      const keys = [...new Set([...old.keys(), ...now.keys()])]
-        .filter((key) => !isSame(old.get(key), now.get(key)))
-        .sort();
+    const [old, now] = [this.#reported, this.#current];
+    while (await this.until(() => old.size, undefined, signal)) {
+      const keys = [...old.keys()].filter((key) => !isSame(old.get(key), now.get(key))).sort();
+      old.clear();
       if (keys.length)
         return keys.map((key) => ({ type: "key", key, entry: now.get(key) ?? null }));
     }
@@ -103,9 +102,8 @@ export class FollowedKeys extends Part {
       if (!this.#isKnown && !this.#isOpen) return;
       this.session.onError(new Error(`followed keys are stale: ${cause.message}`, { cause }));
     } else if (item.type === "keys") {
-      this.#current = new Map(item.is_whole ? [] : this.#current);
-      for (const key of item.removed) this.#current.delete(key);
-      for (const entry of item.changed) this.#current.set(entry.key, readEntry(entry));
+      for (const key of item.is_whole ? this.#current.keys() : item.removed) this.#set(key);
+      for (const entry of item.changed) this.#set(entry.key, readEntry(entry));
       this.#listedInSession = this.session.id || undefined;
       this.#isKnown = true;
       this.#saved?.save(this.#current.values());
@@ -126,6 +124,15 @@ export class FollowedKeys extends Part {
 
   get #isRefused(): boolean {
     return !!this.#problem && this.#problem.status !== 503;
+  }
+
+  /** Without an entry the key is deleted. */
+  #set(key: string, entry?: Entry): void {
+    if (!this.#reported.has(key)) this.#reported.set(key, this.#current.get(key));
+    if (entry) return void this.#current.set(key, entry);
+    this.#current.delete(key);
+    // A key that has come and gone must keep no memory.
+    if (!this.#reported.get(key)) this.#reported.delete(key);
   }
 
   /** Adds the part in the background, because the daemon may hang. */
@@ -156,7 +163,7 @@ export class FollowedKeys extends Part {
   #takeSaved(): void {
     const entries = this.#saved?.load();
     this.#isKnown = !!entries;
-    this.#current = new Map(entries?.map((entry) => [entry.key, entry]));
+    for (const entry of entries ?? []) this.#set(entry.key, entry);
     const state = entries ? "come from a saved copy" : "have no saved copy";
     const reason = this.#problem?.message ?? this.session.trouble;
     const message = `the keys below '${this.#prefix}' are stale, and ${state}: ${reason}`;
