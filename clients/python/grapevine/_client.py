@@ -292,7 +292,7 @@ class Client:
         path, value = f"state/{escape(key)}", to_bytes(value)
         query = "?with_value=0" + ("" if ttl is None else f"&ttl_ms={math.ceil(ttl * 1000)}")
         data = yield from self._http.request_steps("PUT", path + query, Raw(value), deadline)
-        written = read(Entry, data, value=value)
+        written = read_entry({**data, "value": value})
         get = functools.partial(self._on_key, "GET", f"{path}?raw=1")
         yield from wait_for_copies(self._session, written, get, deadline)
         return written

@@ -248,7 +248,16 @@ def read_drain_result(data: Json) -> DrainResult:
 
 
 def read_entry(data: Json) -> Entry:
-    return read(Entry, data, value=bytes_at(data, "value"))
+    get: Any = data.get  # `read` would take half as long again, for each key of a long list.
+    return Entry(
+        get("key"),
+        get("type"),
+        get("version"),
+        bytes_at(data, "value"),
+        get("count"),
+        get("elements"),
+        get("element_count"),
+    )
 
 
 def read_record(items: list[Json]) -> dict[str, str | None]:
