@@ -49,7 +49,9 @@ def expect(look: Callable[[], Any], expected: Any, seconds: float = WAIT_SECONDS
         nonlocal found
         return matches(found := look(), expected)
 
-    eventually(is_matched, lambda: f"expected {expected!r:.1000}, got {found!r:.1000}", seconds, 0.03)
+    eventually(
+        is_matched, lambda: f"expected {expected!r:.1000}, got {found!r:.1000}", seconds, 0.03
+    )
 
 
 def _key_path(key: str) -> str:
