@@ -166,6 +166,79 @@ class DeadlineTest(DaemonTest):
         self.assertEqual(sum("stale" in line for line in logged.output), 1)
 
 
+class QueryTest(DaemonTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.runner = self.enterContext(asyncio.Runner())
+        self.tasks = grapevine.aio.Client(state=self.group.states[0])
+        self.addCleanup(self.tasks._inner.close)
+
+    async def ask(self, text: str) -> list[str]:
+        return [each.text for each in (await self.tasks.ask("q", text, timeout=30)).answers]
+
+    def test_slow_answers_delay_no_other_and_the_33rd_query_waits(self) -> None:
+        async def run() -> None:
+            running, may_answer = asyncio.Queue[str](), asyncio.Event()
+
+            async def answer(query: grapevine.Query) -> bytes:
+                if query.text != "quick":
+                    running.put_nowait(query.text)
+                    await may_answer.wait()
+                return query.payload
+
+            await self.tasks.serve("q", answer)
+            slow = []
+            for number in range(32):
+                # This leaves an idle connection, with which the call needs no thread.
+                self.assertEqual(await self.ask("quick"), ["quick"])
+                slow.append(asyncio.create_task(self.ask(str(number))))
+                await running.get()
+            slow.append(asyncio.create_task(self.ask("32")))
+            other = await asyncio.to_thread(self.client.ask, "q", "quick", timeout=30)
+            self.assertEqual((len(other.answers), running.qsize()), (1, 0))
+            may_answer.set()
+            self.assertEqual(await asyncio.gather(*slow), [[str(each)] for each in range(33)])
+
+        self.runner.run(run())
+
+    @mock.patch("grapevine._tasks._THREADS_MAX", 1)
+    def test_an_answer_does_not_wait_for_the_thread_of_its_own_query(self) -> None:
+        self.runner.run(self.tasks.serve("q", mock.AsyncMock(return_value="a")))
+        self.tasks._inner._http.reset()
+        self.assertEqual(self.runner.run(self.ask("")), ["a"])
+
+    def test_with_idle_connections_a_query_needs_no_thread(self) -> None:
+        self.runner.run(self.tasks.serve("q", mock.AsyncMock(return_value="a")))
+        http = self.tasks._inner._http
+        for connection in [http._take(http.deadline()) for _ in range(2)]:
+            http._keep(connection)
+        with mock.patch("grapevine._tasks.run_on_thread", side_effect=AssertionError):
+            with mock.patch("threading.Thread.start", side_effect=AssertionError):
+                self.assertEqual(self.runner.run(self.ask("")), ["a"])
+
+    def test_a_query_for_a_closed_loop_is_logged_and_keeps_the_stream(self) -> None:
+        asyncio.run(self.tasks.serve("q", mock.AsyncMock()))
+        stream = self.tasks._inner._session.id
+        with self.assertLogs("grapevine") as logged:
+            self.assertEqual(self.client.ask("q", timeout=0.1).answers, [])
+            eventually(lambda: logged.output)
+        self.assertIn("gets no answer", logged.output[0])
+        self.assertEqual(self.tasks._inner._session.id, stream)
+
+
+class FollowedKeysTest(DaemonTest):
+    def test_a_key_that_has_come_and_gone_is_no_change_and_keeps_no_memory(self) -> None:
+        keys, kept = self.client.follow("k"), self.client.put("kept", "")
+        self.assertEqual(keys.changes(), [grapevine.KeyChange("kept", kept)])
+        before = keys.entries
+        self.client.put("k", "")
+        self.client.delete("k")
+        self.client.delete("kept")
+        eventually(lambda: not keys.entries)
+        self.assertEqual((keys._current, list(keys._reported), before), ({}, ["kept"], [kept]))
+        self.assertEqual(keys.changes(), [grapevine.KeyChange("kept", None)])
+
+
 class SavedListTest(DaemonTest):
     def setUp(self) -> None:
         super().setUp()

@@ -175,6 +175,21 @@ async function closingALookupLeavesEqualOnes(): Promise<void> {
   assert.ok(await second.wait());
 }
 
+async function aKeyThatHasComeAndGoneIsNoChange(): Promise<void> {
+  await using group = await Group.start();
+  const client = group.client();
+  const keys = await client.follow("k");
+  await client.put("kept", "");
+  const before = keys.entries;
+  assert.deepEqual(await keys.changes(), [{ type: "key", key: "kept", entry: before[0] }]);
+  await client.put("k", "");
+  await client.delete("k");
+  await client.delete("kept");
+  while (keys.entries.length) await new Promise((resolve) => setTimeout(resolve));
+  assert.deepEqual(await keys.changes(), [{ type: "key", key: "kept", entry: null }]);
+  assert.equal(before.length, 1);
+}
+
 async function usingCloses(): Promise<void> {
   await using group = await Group.start();
   const client = group.client();
@@ -208,6 +223,7 @@ await import("./fetch_test.js");
 await import("./saved_lists_test.js");
 await aStoppedDaemonBlocksNoCall();
 await closingALookupLeavesEqualOnes();
+await aKeyThatHasComeAndGoneIsNoChange();
 await usingCloses();
 await signalsEndWaits();
 await signalsEndRequestsWithoutAnswer();
