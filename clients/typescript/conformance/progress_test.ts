@@ -10,6 +10,7 @@ const EVENTS = 1000;
 /** The subscription has one batch. Nobody answers the reports, so one is always due. */
 async function withBatch(
   test: (events: Subscription, hasReported: () => boolean) => Promise<void>,
+  heartbeatMs = 10,
 ): Promise<void> {
   let stream: ServerResponse;
   let hasReported = false;
@@ -19,7 +20,7 @@ async function withBatch(
     response.setHeader("content-type", "application/json");
     if (request.method === "POST") {
       stream = response;
-      return void send({ type: "session", id: "s", heartbeat_ms: 10 });
+      return void send({ type: "session", id: "s", heartbeat_ms: heartbeatMs });
     }
     response.end('{"cursor": "at:life-0"}');
     if (request.method !== "PUT") return;
@@ -50,6 +51,16 @@ async function aReaderThatNeverWaitsStillReports(): Promise<void> {
   });
 }
 
+async function aSlowReaderReportsBeforeItsSixteenthItem(): Promise<void> {
+  await withBatch(async (events, hasReported) => {
+    for (let count = 0; !hasReported(); count++) {
+      assert.ok(count < 16, "it has read 16 events without a report");
+      await events.next();
+      work(110);
+    }
+  }, 300);
+}
+
 async function concurrentReadsKeepTheirOrderWhileAReportIsDue(): Promise<void> {
   await withBatch(async (events) => {
     await events.next();
@@ -63,4 +74,5 @@ async function concurrentReadsKeepTheirOrderWhileAReportIsDue(): Promise<void> {
 }
 
 await aReaderThatNeverWaitsStillReports();
+await aSlowReaderReportsBeforeItsSixteenthItem();
 await concurrentReadsKeepTheirOrderWhileAReportIsDue();

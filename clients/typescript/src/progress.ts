@@ -4,7 +4,7 @@ import type { Http } from "./http.js";
 import { sleep } from "./waiting.js";
 
 const ANSWER_MS_MAX = 30_000; // Three attempts fit into the two minutes before a warning.
-const ITEMS_PER_CLOCK_READ = 16; // A read for each item would cost some percent of a flood.
+const ITEMS_PER_CLOCK_READ_MAX = 16; // A read for each item would cost a tenth of a flood.
 const TURN_INTERVAL_MS = 100; // Nothing special in this value.
 
 interface Reader {
@@ -15,7 +15,9 @@ interface Reader {
 
 export class ProgressReports {
   #dueAt = Infinity; // This time stays in the past until the report has its answer.
+  #itemsPerClockRead = 1; // It doubles while the reader is quick.
   #itemsUntilClockRead = 0;
+  #clockReadAt = -Infinity;
   #turn?: Promise<void>;
   #turnedAt = -Infinity;
 
@@ -31,6 +33,7 @@ export class ProgressReports {
     for (;;) {
       try {
         this.#dueAt = performance.now() + intervalMs;
+        this.#itemsUntilClockRead = 0; // The items after a pause may be slow.
         await sleep(intervalMs, stream);
         await this.#report(sessionId, stream);
       } catch (error) {
@@ -58,7 +61,10 @@ export class ProgressReports {
     if (this.#turn) return this.#turn;
     const now = performance.now();
     if (now < this.#dueAt) {
-      this.#itemsUntilClockRead = ITEMS_PER_CLOCK_READ;
+      const count = now - this.#clockReadAt < TURN_INTERVAL_MS ? 2 * this.#itemsPerClockRead : 1;
+      this.#itemsPerClockRead = Math.min(count, ITEMS_PER_CLOCK_READ_MAX);
+      this.#itemsUntilClockRead = this.#itemsPerClockRead;
+      this.#clockReadAt = now;
     } else if (now - this.#turnedAt >= TURN_INTERVAL_MS) {
       this.#turnedAt = now;
       this.#turn = this.http.nextTurn()?.then(() => (this.#turn = undefined));
