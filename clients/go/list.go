@@ -29,6 +29,7 @@ type list struct {
 
 	sorted        []Instance // Replaced, never changed.
 	available     []Instance // The same, also with those that this host avoids.
+	hashes        []uint64   // The hash of the key of each available instance.
 	version       int
 	source        *stream // It has brought the instances. Nil for a saved list.
 	warnedOf      silence
@@ -290,8 +291,9 @@ func (l *list) takeFailing(line []byte) error {
 
 func (l *list) replace(now []Instance) {
 	sort.Slice(now, func(a, b int) bool { return now[a].key() < now[b].key() })
-	l.available, l.sorted = now, nil
-	for _, each := range now {
+	l.available, l.sorted, l.hashes = now, nil, make([]uint64, len(now))
+	for at, each := range now {
+		l.hashes[at] = hashOf(each.key())
 		if !each.IsAvoided {
 			l.sorted = append(l.sorted, each)
 		}

@@ -123,17 +123,16 @@ func (l *Lookup) Nearest() *Instance {
 func (l *Lookup) Owner(key string) (owner *Instance) {
 	wanted, best := hashOf(key), uint64(0)
 	var available []Instance
-	l.list.use(func() { available = l.list.available })
-	for _, each := range available {
-		own := hashOf(each.key())
-		for draw := 0; draw < each.Weight; draw++ {
+	var hashes []uint64
+	l.list.use(func() { available, hashes = l.list.available, l.list.hashes })
+	for at, own := range hashes {
+		for draw := 0; draw < available[at].Weight; draw++ {
 			if score := scatter(wanted ^ scatter(own+uint64(draw))); score >= best {
-				winner := each
-				best, owner = score, &winner
+				best, owner = score, &available[at]
 			}
 		}
 	}
-	return owner
+	return copyOf(owner)
 }
 
 // Wait waits for at least count instances.
