@@ -18,8 +18,8 @@ type FollowedKeys struct {
 	part
 	prefix   string
 	current  map[string]*Entry // Nil before the first values.
-	reported map[string]*Entry
-	source   *stream // It keeps the copy current.
+	reported map[string]*Entry // What Changes last saw of the keys that were written since.
+	source   *stream           // It keeps the copy current.
 	problem  *RefusedError
 	saved    *savedCopy // Nil unless FollowSaved has made the copy.
 
@@ -86,6 +86,9 @@ func (k *FollowedKeys) loadIfUnknown() error {
 	result := "the saved copy is stale"
 	if k.current = k.saved.load(); k.current == nil {
 		result = "there is no saved copy"
+	}
+	for key := range k.current {
+		k.reported[key] = nil
 	}
 	k.session.http.log.add(fmt.Errorf("no keys below '%s' have arrived; %s", k.prefix, result))
 	return nil
@@ -174,18 +177,12 @@ func (k *FollowedKeys) isStale() bool { return k.err != nil || !k.source.isFresh
 // Changes waits for keys that differ from its last call. At first all do.
 func (k *FollowedKeys) Changes(ctx context.Context) (found []KeyChange, err error) {
 	err = k.wait(ctx, func() bool {
-		for key := range k.reported {
-			if k.current[key] == nil {
-				found = append(found, KeyChange{key, nil})
-				delete(k.reported, key)
-			}
-		}
-		for key, entry := range k.current {
-			if !reflect.DeepEqual(k.reported[key], entry) {
+		for key, old := range k.reported {
+			if entry := k.current[key]; !reflect.DeepEqual(old, entry) {
 				found = append(found, KeyChange{key, entry.clone()})
 			}
-			k.reported[key] = entry
 		}
+		k.reported = map[string]*Entry{} // An emptied map would keep its size, and be slow to walk.
 		return len(found) > 0
 	})
 	sort.Slice(found, func(a, b int) bool { return found[a].Key < found[b].Key })
@@ -220,20 +217,40 @@ func (k *FollowedKeys) take(item *wireItem, line []byte) error {
 		}
 		return nil
 	}
-	if news.IsWhole || k.current == nil {
+	if k.current == nil {
 		k.current = map[string]*Entry{}
 	}
+	if news.IsWhole {
+		for key := range k.current {
+			k.write(key, nil)
+		}
+	}
 	for _, key := range news.Removed {
-		delete(k.current, key)
+		k.write(key, nil)
 	}
 	for _, each := range news.Changed {
-		k.current[each.Key] = each
+		k.write(each.Key, each)
 	}
 	k.source = k.session.stream.Load()
 	if k.saved != nil {
 		return k.saved.save(line, news.Changed, k.current)
 	}
 	return nil
+}
+
+// write needs the mutex. A nil entry removes the key.
+func (k *FollowedKeys) write(key string, entry *Entry) {
+	if _, isWritten := k.reported[key]; !isWritten {
+		k.reported[key] = k.current[key]
+	}
+	if entry != nil {
+		k.current[key] = entry
+		return
+	}
+	delete(k.current, key)
+	if k.reported[key] == nil {
+		delete(k.reported, key) // Keys that come and go must not accumulate.
+	}
 }
 
 func (e *Entry) clone() *Entry {
