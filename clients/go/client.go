@@ -3,6 +3,7 @@ package grapevine
 
 import (
 	"context"
+	"strconv"
 	"time"
 )
 
@@ -53,17 +54,17 @@ func (c *Client) Publish(
 	ctx context.Context, topic string, payload []byte, after ...string,
 ) (string, error) {
 	var receipt struct{ ID string }
-	body := eventBody(topic, payload, after)
-	err := c.postEvents(ctx, call{path: "events", body: body, answer: &receipt})
+	path := eventPath(topic, after)
+	err := c.postEvents(ctx, call{path: path, body: rawBody(payload), answer: &receipt})
 	return receipt.ID, err
 }
 
-func eventBody(topic string, payload []byte, after []string) any {
-	return struct {
-		Topic   string   `json:"topic"`
-		Payload string   `json:"payload_base64"`
-		After   []string `json:"after,omitempty"`
-	}{topic, toBase64(payload), after}
+func eventPath(topic string, after []string) string {
+	path := "events?topic=" + escape(topic)
+	for _, id := range after {
+		path += "&after=" + escape(id)
+	}
+	return path
 }
 
 func (c *Client) postEvents(ctx context.Context, request call) error {
@@ -111,25 +112,29 @@ func (c *Client) DeleteRecord(ctx context.Context, key string) error {
 // Get returns a key of the shared map, or nil.
 func (c *Client) Get(ctx context.Context, key string) (*Entry, error) {
 	begunAt := time.Now()
-	entry, err := Request[*Entry](ctx, c, "GET", "state/"+escape(key), nil)
+	var wire wireEntry
+	err := c.http.do(ctx, call{method: "GET", path: rawPath(key), answer: &wire, begunAt: begunAt})
 	if err != nil {
 		return nil, allowMissingKey(err)
 	}
-	return c.whole(ctx, entry, begunAt)
+	return c.whole(ctx, wire.entry(), begunAt)
 }
+
+func rawPath(key string) string { return "state/" + escape(key) + "?raw=1" }
 
 // Put sets a value, which expires after ttl unless that is 0. It waits up to a second until the
 // followed keys of this client have the write.
 func (c *Client) Put(
 	ctx context.Context, key string, value []byte, ttl time.Duration,
 ) (Entry, error) {
-	body := object{"value_base64": toBase64(value)}
+	path := "state/" + escape(key) + "?with_value=0"
 	if ttl != 0 {
-		body["ttl_ms"] = ttl.Milliseconds()
+		path += "&ttl_ms=" + strconv.FormatInt(ttl.Milliseconds(), 10)
 	}
 	deadline := time.Now().Add(c.http.Timeout)
-	entry, err := c.change(ctx, key, body)
+	entry, err := Request[Entry](ctx, c, "PUT", path, rawBody(value))
 	if err == nil {
+		entry.Value = cloneBytes(value)
 		c.awaitCopies(ctx, entry, deadline)
 	}
 	return entry, err
@@ -158,17 +163,14 @@ func (c *Client) Delete(ctx context.Context, key string) error {
 func (c *Client) Entries(ctx context.Context, prefix string) ([]Entry, error) {
 	var found []Entry
 	for after, begunAt := "", time.Now(); ; {
-		var page struct {
-			Entries []*Entry
-			Next    string
-		}
-		path := "state?limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after)
+		var page wirePage
+		path := "state?raw=1&limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after)
 		err := c.http.do(ctx, call{method: "GET", path: path, answer: &page, begunAt: begunAt})
 		if err != nil {
 			return nil, err
 		}
-		for _, each := range page.Entries {
-			if each, err = c.whole(ctx, each, begunAt); err != nil {
+		for _, first := range page.Entries {
+			if each, err := c.whole(ctx, first.entry(), begunAt); err != nil {
 				return nil, err
 			} else if each != nil {
 				found = append(found, *each)
@@ -182,18 +184,19 @@ func (c *Client) Entries(ctx context.Context, prefix string) ([]Entry, error) {
 
 // whole reads the further pages of a set, which can be deleted or replaced meanwhile.
 func (c *Client) whole(ctx context.Context, page *Entry, begunAt time.Time) (*Entry, error) {
-	if page == nil || page.Type != "set" || page.Count <= int64(len(page.Elements)) {
+	if page.Type != "set" || page.Count <= int64(len(page.Elements)) {
 		return page, nil
 	}
 	var all []string
 	for len(page.Elements) > 0 {
 		all = append(all, page.Elements...)
-		path := "state/" + escape(page.Key) + "?elements_after=" + escape(all[len(all)-1])
-		page = &Entry{}
-		err := c.http.do(ctx, call{method: "GET", path: path, answer: page, begunAt: begunAt})
+		path := rawPath(page.Key) + "&elements_after=" + escape(all[len(all)-1])
+		var next wireEntry
+		err := c.http.do(ctx, call{method: "GET", path: path, answer: &next, begunAt: begunAt})
 		if err != nil {
 			return nil, allowMissingKey(err)
 		}
+		page = next.entry()
 	}
 	if page.Type == "set" {
 		page.Elements, page.Count = all, int64(len(all))

@@ -22,6 +22,7 @@ import (
 const (
 	idleConnectionsMax = 8
 	idleTimeMax        = 30 * time.Second // The daemon closes a connection after 60.
+	presizedBytesMax   = 8 << 20          // A longer answer gets its memory only as it arrives.
 )
 
 type daemonTransport interface {
@@ -44,6 +45,9 @@ type requester struct {
 	mutex    sync.Mutex
 	endpoint *endpoint
 }
+
+// rawBody is sent as it is, not as JSON.
+type rawBody []byte
 
 type call struct {
 	method, path string
@@ -121,24 +125,37 @@ func (r *requester) once(ctx context.Context, c call) error {
 
 // attempt needs a context with a deadline.
 func (r *requester) attempt(ctx context.Context, c call) error {
-	body, err := r.open(ctx, c)
+	response, err := r.open(ctx, c)
 	if err != nil {
 		return err
 	}
-	defer body.Close()
-	content, err := io.ReadAll(body)
+	content, err := readBody(response)
 	if err != nil {
 		return &UnavailableError{err, true}
 	}
 	if text, ok := c.answer.(*string); ok {
 		*text = string(content)
+	} else if raw, ok := c.answer.(rawAnswer); ok {
+		return decodeRaw(content, raw)
 	} else if c.answer != nil && len(content) > 0 {
 		return json.Unmarshal(content, c.answer)
 	}
 	return nil
 }
 
-func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
+// readBody also closes the body.
+func readBody(response *http.Response) ([]byte, error) {
+	defer response.Body.Close()
+	if response.ContentLength <= 0 || response.ContentLength > presizedBytesMax {
+		return io.ReadAll(response.Body)
+	}
+	// The room for a further read lets the transport see the end, and keep the connection.
+	content := bytes.NewBuffer(make([]byte, 0, response.ContentLength+bytes.MinRead))
+	_, err := content.ReadFrom(response.Body)
+	return content.Bytes(), err
+}
+
+func (r *requester) open(ctx context.Context, c call) (*http.Response, error) {
 	path, err := r.absolute(ctx, c.path)
 	if err != nil {
 		return nil, err
@@ -151,6 +168,12 @@ func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
 	contentType := "application/json"
 	if batch, isBatch := c.body.(entries); isBatch {
 		content, contentType = batch, "application/octet-stream"
+	} else if raw, isRaw := c.body.(rawBody); isRaw {
+		content, contentType = raw, "application/octet-stream"
+		// http.Transport can still read a body after the application has got its slice back.
+		if _, isGeneral := to.transport.(*http.Transport); isGeneral {
+			content = cloneBytes(raw)
+		}
 	} else if c.body != nil {
 		if content, err = json.Marshal(c.body); err != nil {
 			return nil, err
@@ -177,13 +200,12 @@ func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
 	if response.StatusCode >= 300 {
 		return nil, readRefusal(response)
 	}
-	return response.Body, nil
+	return response, nil
 }
 
 func readRefusal(response *http.Response) error {
-	defer response.Body.Close()
 	refused := &RefusedError{}
-	content, err := io.ReadAll(response.Body)
+	content, err := readBody(response)
 	if err != nil || json.Unmarshal(content, refused) != nil {
 		refused.Detail = "HTTP " + response.Status
 	}

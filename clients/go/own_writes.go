@@ -25,8 +25,8 @@ func (c *Client) awaitCopies(ctx context.Context, written Entry, deadline time.T
 		keys, isCopy := each.(*part).kind.(*FollowedKeys)
 		for isCopy && strings.HasPrefix(key, keys.prefix) && keys.lacks(ctx, key, version) {
 			// Versions have no order, and the copy can skip one that was replaced.
-			var latest Entry
-			err := c.http.once(ctx, call{method: "GET", path: "state/" + escape(key), answer: &latest})
+			var latest wireEntry
+			err := c.http.once(ctx, call{method: "GET", path: rawPath(key), answer: &latest})
 			if version = latest.Version; allowMissingKey(err) != nil {
 				return false
 			}

@@ -174,7 +174,7 @@ func (p *Publisher) sendSingly(batch outgoingBatch) error {
 	for rest := batch.entries; len(rest) > 0; {
 		var topic, payload []byte
 		topic, payload, rest = rest.cut()
-		isAway, err := p.post("events", eventBody(string(topic), payload, nil))
+		isAway, err := p.post(eventPath(string(topic), nil), rawBody(payload))
 		if p.settle(1, err); isAway {
 			return err
 		}

@@ -54,10 +54,11 @@ func (s *session) follow() error {
 	silence := time.AfterFunc(s.http.Timeout, cut)
 	defer silence.Stop()
 	s.http.reset()
-	body, err := s.http.open(ctx, call{method: "POST", path: "sessions"})
+	response, err := s.http.open(ctx, call{method: "POST", path: "sessions"})
 	if err != nil {
 		return err
 	}
+	body := response.Body
 	defer body.Close()
 	opened := &stream{life: ctx, cut: cut, body: body, silence: silence, openedAt: time.Now()}
 	opened.input = bufio.NewReaderSize(opened, 8<<10) // A larger batch is read past it, without a copy.

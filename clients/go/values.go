@@ -24,20 +24,9 @@ type Entry struct {
 
 // UnmarshalJSON reads the value from text or from base64.
 func (e *Entry) UnmarshalJSON(data []byte) error {
-	type plain Entry
-	var wire struct {
-		plain
-		Text         *string `json:"value"`
-		ElementCount int64   `json:"element_count"`
-	}
+	var wire wireEntry
 	err := json.Unmarshal(data, &wire)
-	*e = Entry(wire.plain)
-	if e.Type == "set" {
-		e.Count = wire.ElementCount
-	}
-	if wire.Text != nil {
-		e.Value = []byte(*wire.Text)
-	}
+	*e = *wire.entry()
 	return err
 }
 
