@@ -1,7 +1,5 @@
 package grapevine;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import grapevine.GrapevineException.Closed;
 import grapevine.GrapevineException.NoAnswer;
 import grapevine.GrapevineException.NotSent;
@@ -133,19 +131,7 @@ public final class Lookup extends Part {
 
   /** The same as {@code grapevine owners KEY --service NAME}, in every language. */
   public Optional<Instance> owner(String key) {
-    long hashed = hash(key);
-    long best = 0;
-    Instance owner = null;
-    for (Instance each : list.use().available) {
-      long own = hash(each.key());
-      for (int draw = 0; draw < each.weight(); draw++) {
-        long score = scatter(hashed ^ scatter(own + draw));
-        if (Long.compareUnsigned(score, best) < 0) continue;
-        best = score;
-        owner = each;
-      }
-    }
-    return Optional.ofNullable(owner);
+    return list.use().owners.of(key);
   }
 
   /** Waits for at least so many instances. False after the timeout, or when it is closed. */
@@ -170,20 +156,5 @@ public final class Lookup extends Part {
 
   private static long distance(Instance instance) {
     return instance.rttUs() == null ? Long.MAX_VALUE : instance.rttUs();
-  }
-
-  /** One step of splitmix64. */
-  private static long scatter(long value) {
-    value += 0x9e3779b97f4a7c15L;
-    value = (value ^ value >>> 30) * 0xbf58476d1ce4e5b9L;
-    value = (value ^ value >>> 27) * 0x94d049bb133111ebL;
-    return value ^ value >>> 31;
-  }
-
-  /** FNV-1a, scattered. */
-  private static long hash(String text) {
-    long value = 0xcbf29ce484222325L;
-    for (byte each : text.getBytes(UTF_8)) value = (value ^ (each & 0xff)) * 0x100000001b3L;
-    return scatter(value);
   }
 }

@@ -33,7 +33,7 @@ final class Lookups {
   /** It opens no lookup. */
   synchronized boolean hasInstances(String service) {
     ServiceList list = lists.get(new ServiceList.Key(service, Set.of()));
-    return list != null && !list.available.isEmpty();
+    return list != null && !list.owners.isEmpty();
   }
 
   boolean hasSaved(String service) {

@@ -27,7 +27,7 @@ final class ServiceList extends Part {
   final Balancer balancer = new Balancer();
   // One for each running call. They run after each change and at the end, and must not block.
   final Set<Runnable> listeners = ConcurrentHashMap.newKeySet();
-  volatile List<Instance> available = List.of(); // With those that this host avoids.
+  volatile Owners owners = new Owners(List.of()); // With those that this host avoids.
   volatile long version;
   long lookupCount; // Guarded by the lock of Lookups.
   private final Map<String, Listed> byKey = new TreeMap<>();
@@ -198,7 +198,7 @@ final class ServiceList extends Part {
   }
 
   private void publish(String streamId) {
-    available = byKey.values().stream().map(Listed::instance).toList();
+    owners = new Owners(byKey.values().stream().map(Listed::instance).toList());
     var chosen = byKey.values().stream().filter(each -> !each.sent().is("is_avoided"));
     balancer.update(chosen.map(Listed::instance).toList());
     listedIn = streamId;
