@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.function.Function;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
@@ -39,6 +40,9 @@ public final class LibraryTest {
       closeEndsAnUnansweredStream();
       answersThatAreNoHttpAreFailures();
       responsesMayBeSplitButNotCut();
+      valuesMustMatchTheirLengths();
+      entriesOwnTheirValues(group.client(0));
+      changesOmitAKeyThatCameAndWent(group.client(0));
       HungDaemonTest.run(group);
       tlsChecksTheHostName(state);
       jsonKeepsItsTypesAndRefusesWhatIsWrong();
@@ -135,10 +139,46 @@ public final class LibraryTest {
     expect("unknown outcome", answerTo(longest + "a" + plain + "abc"));
   }
 
+  private static void valuesMustMatchTheirLengths() throws Exception {
+    Function<Client, String> get = client -> client.get("key").orElseThrow().text();
+    String begin = "HTTP/1.1 200 OK\r\n\r\n{\"type\":\"value\",\"value_bytes\":";
+    expect("a\n", answerTo(get, begin + "2}\na\n"));
+    for (String wrong : List.of("2}\na", "2}\nabc", "-1}\n", "null}\n", "0}")) {
+      expect("unknown outcome", answerTo(get, begin + wrong));
+    }
+  }
+
+  private static void entriesOwnTheirValues(Client client) {
+    byte[] value = {'a'};
+    var written = client.put("own", value, Duration.ZERO);
+    value[0] = 'b';
+    expect("a", written.text());
+  }
+
+  private static void changesOmitAKeyThatCameAndWent(Client client) {
+    client.put("net/old", "");
+    try (var keys = client.follow("net/")) {
+      expect(1, keys.changes(LONG).size());
+      for (String key : List.of("net/brief", "net/old")) {
+        client.put(key, "x");
+        client.delete(key);
+      }
+      // A copy that has this key also has the earlier deletions.
+      while (keys.get("net/z").isEmpty()) client.put("net/z", "");
+      var changes = keys.changes(LONG).stream();
+      var found = changes.map(each -> each.key() + " " + (each.entry() != null)).toList();
+      expect(List.of("net/old false", "net/z true"), found);
+    }
+  }
+
   private static String answerTo(String... pieces) throws Exception {
+    return answerTo(client -> client.request("POST", "/", null).text(), pieces);
+  }
+
+  private static String answerTo(Function<Client, String> call, String... pieces) throws Exception {
     try (var server = new ServerSocket(0, 1, LOOPBACK);
         var client = new Client(optionsFor(server))) {
-      var answer = new FutureTask<>(() -> outcome(() -> client.request("POST", "/", null).text()));
+      var answer = new FutureTask<>(() -> outcome(() -> call.apply(client)));
       new Thread(answer).start();
       try (var connection = server.accept()) {
         connection.setTcpNoDelay(true);

@@ -34,8 +34,9 @@ final class BatchDelivery {
       return;
     }
     for (long number = first; number <= last; number++) {
-      var body = EventRoutes.bodyOf(batch.nextTopic(), batch.payload(), List.of());
-      RuntimeException error = outage == null ? post("events", body) : outage;
+      String path = EventRoutes.pathOf(batch.nextTopic(), List.of());
+      var body = new Http.RawBody(batch.payload());
+      RuntimeException error = outage == null ? post(path, body) : outage;
       if (error != null) fail(number, number, error);
     }
   }

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** One overlay of the daemon of this host, which need not run yet. Threads can share it. */
 public final class Client implements AutoCloseable {
@@ -156,13 +157,13 @@ public final class Client implements AutoCloseable {
   }
 
   public void deleteRecord(String key) {
-    onKey("DELETE", "record/" + escape(key), limit());
+    onKey(() -> request("DELETE", "record/" + escape(key), null));
   }
 
   /** A key of the shared map. */
   public Optional<Entry> get(String key) {
     var limit = limit();
-    return onKey("GET", "state/" + escape(key), limit).flatMap(first -> whole(first, limit));
+    return read(RawEntries.pathOf(key), limit).flatMap(first -> whole(first, limit));
   }
 
   /** Waits for the present keys that begin with the prefix, and keeps a copy of them current. */
@@ -199,9 +200,10 @@ public final class Client implements AutoCloseable {
    */
   public Entry put(String key, byte[] value, Duration ttl) {
     var limit = limit();
-    var body = new HashMap<String, Object>(Map.of("value_base64", value));
-    if (!ttl.isZero()) body.put("ttl_ms", ttl.toMillis());
-    Entry written = change(key, body);
+    String path = "state/" + escape(key) + "?with_value=0";
+    if (!ttl.isZero()) path += "&ttl_ms=" + ttl.toMillis();
+    byte[] own = value.clone(); // The entry must not change with the caller's array.
+    Entry written = Entry.read(request("PUT", path, new Http.RawBody(own)), own);
     FollowedKeys.awaitWrite(session, written, limit);
     return written;
   }
@@ -216,7 +218,7 @@ public final class Client implements AutoCloseable {
   }
 
   public void delete(String key) {
-    onKey("DELETE", "state/" + escape(key), limit());
+    onKey(() -> request("DELETE", "state/" + escape(key), null));
   }
 
   /** All keys of the shared map that begin with the prefix, sorted. */
@@ -226,9 +228,9 @@ public final class Client implements AutoCloseable {
     String after = "";
     do {
       String query = "limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after);
-      Json page = http.request("GET", "state?" + query, null, limit, Duration.ZERO);
-      page.each("entries").forEach(each -> whole(each, limit).ifPresent(found::add));
-      after = page.text("next");
+      var page = RawEntries.parse(http.getBytes("state?raw=1&" + query, limit));
+      page.entries().forEach(each -> whole(each, limit).ifPresent(found::add));
+      after = page.next();
     } while (!after.isEmpty());
     return found;
   }
@@ -261,13 +263,12 @@ public final class Client implements AutoCloseable {
   }
 
   /** Reads the further pages of a set, which can be deleted or replaced meanwhile. */
-  private Optional<Entry> whole(Json first, TimeLimit limit) {
-    Entry page = Entry.read(first);
+  private Optional<Entry> whole(Entry page, TimeLimit limit) {
     if (page.elements() == null || page.count() <= page.elements().size()) return Optional.of(page);
-    String path = "state/" + escape(page.key()) + "?elements_after=";
+    String path = RawEntries.pathOf(page.key()) + "&elements_after=";
     var all = new ArrayList<String>();
     while (all.addAll(page.elements())) {
-      var next = onKey("GET", path + escape(all.get(all.size() - 1)), limit).map(Entry::read);
+      var next = read(path + escape(all.get(all.size() - 1)), limit);
       if (next.map(Entry::elements).isEmpty()) return next;
       page = next.get();
     }
@@ -275,10 +276,14 @@ public final class Client implements AutoCloseable {
         new Entry(page.key(), "set", page.version(), null, all.size(), List.copyOf(all)));
   }
 
+  private Optional<Entry> read(String path, TimeLimit limit) {
+    return onKey(() -> RawEntries.parseOne(http.getBytes(path, limit)));
+  }
+
   /** Empty if the key does not exist. */
-  private Optional<Json> onKey(String method, String path, TimeLimit limit) {
+  private static <T> Optional<T> onKey(Supplier<T> request) {
     try {
-      return Optional.of(http.request(method, path, null, limit, Duration.ZERO));
+      return Optional.of(request.get());
     } catch (Refused refused) {
       if (refused.status == 404 && refused.field.equals("key")) return Optional.empty();
       throw refused;

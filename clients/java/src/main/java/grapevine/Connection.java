@@ -1,6 +1,7 @@
 package grapevine;
 
 import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -31,6 +32,7 @@ import javax.net.ssl.SSLSocket;
 /** A Unix socket, TCP or TLS. Closing it, or an interruption, ends a call of another thread. */
 final class Connection implements Closeable {
   private static final int HEAD_BYTES_MAX = 64 << 10;
+  private static final int OUTPUT_BYTES = 132 << 10; // A full batch and its head are one write.
   // The daemon closes a connection after 60 seconds.
   private static final long IDLE_NANOS_MAX = Duration.ofSeconds(30).toNanos();
   private static final Pattern STATUS_LINE = Pattern.compile("http/1\\.[01] \\d{3}.*");
@@ -58,7 +60,8 @@ final class Connection implements Closeable {
         if (tokenFile != null) PortOwner.check(tokenFile, channel);
       }
       SSLSocket secure = tls == null ? null : shakeHands(tls, target.getHost());
-      output = secure == null ? Channels.newOutputStream(channel) : secure.getOutputStream();
+      var sink = secure == null ? Channels.newOutputStream(channel) : secure.getOutputStream();
+      output = new BufferedOutputStream(sink, OUTPUT_BYTES);
       input =
           new Input(secure == null ? Channels.newInputStream(channel) : secure.getInputStream());
       return this;
@@ -87,7 +90,9 @@ final class Connection implements Closeable {
   }
 
   void write(byte[] head, byte[] body) throws IOException {
-    output.write(ByteBuffer.allocate(head.length + body.length).put(head).put(body).array());
+    output.write(head);
+    output.write(body);
+    output.flush();
   }
 
   /** The headers in lower case, and the status as ":status". */

@@ -17,13 +17,16 @@ public record Entry(
 
   /** Null for null. */
   static Entry read(Json data) {
-    if (data.value() == null) return null;
+    return data.value() == null ? null : read(data, data.bytes("value"));
+  }
+
+  static Entry read(Json data, byte[] value) {
     boolean isSet = data.text("type").equals("set");
     return new Entry(
         data.text("key"),
         data.text("type"),
         data.text("version"),
-        data.bytes("value"),
+        value,
         data.number(isSet ? "element_count" : "count"),
         isSet ? data.each("elements").map(Json::text).toList() : null);
   }

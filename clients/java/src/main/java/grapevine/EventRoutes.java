@@ -3,7 +3,6 @@ package grapevine;
 import grapevine.GrapevineException.Refused;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 
 /** What all ways of publishing share: the request of one event. */
@@ -16,14 +15,16 @@ final class EventRoutes {
     http = session.http;
   }
 
-  static Map<String, Object> bodyOf(String topic, byte[] payload, List<String> after) {
-    return Map.of("topic", topic, "payload_base64", payload, "after", after);
+  static String pathOf(String topic, List<String> after) {
+    var path = new StringBuilder("events?topic=").append(Http.escape(topic));
+    for (String id : after) path.append("&after=").append(Http.escape(id));
+    return path.toString();
   }
 
   String publish(String topic, byte[] payload, List<String> after, TimeLimit limit) {
     awaitSubscriptions(limit);
-    var body = bodyOf(topic, payload, after);
-    return http.request("POST", "events", body, limit, Duration.ZERO).text("id");
+    var body = new Http.RawBody(payload);
+    return http.request("POST", pathOf(topic, after), body, limit, Duration.ZERO).text("id");
   }
 
   /** An earlier subscription must get the events. */

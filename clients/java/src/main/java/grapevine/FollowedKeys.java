@@ -6,13 +6,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.TreeSet;
 
 /** A copy of the keys below a prefix. Reads use whole keys, and do not wait. */
 public final class FollowedKeys extends Part {
@@ -23,8 +21,7 @@ public final class FollowedKeys extends Part {
   private final ListFolder folder; // Null if the copy is not saved.
   private boolean hasStreamFailed;
   private volatile boolean toleratesOversize;
-  private volatile SortedMap<String, Json> current = new TreeMap<>(); // Replaced, never changed.
-  private SortedMap<String, Json> reported = current;
+  private final KeyMap current = new KeyMap();
   private volatile String listedIn = ""; // The id of the session that keeps it current.
   private volatile boolean isKnown;
   private volatile Refused problem;
@@ -52,7 +49,7 @@ public final class FollowedKeys extends Part {
 
   /** Sorted by key. */
   public List<Entry> entries() {
-    return current.values().stream().map(Entry::read).toList();
+    return current.entries().stream().map(Entry::read).toList();
   }
 
   /**
@@ -74,17 +71,15 @@ public final class FollowedKeys extends Part {
    */
   public List<Item.KeyChange> changes(Duration timeout) {
     var limit = TimeLimit.after(timeout);
-    List<Item.KeyChange> found = List.of();
-    while (found.isEmpty() && until(() -> current != reported, limit.left())) {
-      synchronized (lock) {
-        var keys = new TreeSet<>(current.keySet());
-        keys.addAll(reported.keySet());
-        keys.removeIf(key -> Objects.equals(reported.get(key), current.get(key)));
-        found = keys.stream().map(key -> new Item.KeyChange(key, get(key).orElse(null))).toList();
-        reported = current;
-      }
+    var found = new ArrayList<Item.KeyChange>();
+    while (found.isEmpty() && until(current::hasWrites, limit.left())) {
+      current
+          .takeChanges()
+          .forEach(
+              (key, entry) ->
+                  found.add(new Item.KeyChange(key, entry == null ? null : Entry.read(entry))));
     }
-    return found;
+    return List.copyOf(found);
   }
 
   /** Waits until the current copies of the key have this write or a newer one. */
@@ -113,7 +108,7 @@ public final class FollowedKeys extends Part {
 
   private static String latestVersion(Http http, String key, TimeLimit limit) {
     try {
-      return http.once("GET", "state/" + Http.escape(key), null, limit).text("version");
+      return RawEntries.parseOne(http.getBytesOnce(RawEntries.pathOf(key), limit)).version();
     } catch (Refused refused) {
       if (refused.status == 404 && refused.field.equals("key")) return "";
       throw refused;
@@ -170,7 +165,7 @@ public final class FollowedKeys extends Part {
     if (!(saved.get("entries").value() instanceof List) || found.containsKey("")) {
       throw new IOException(file + " is no copy of keys");
     }
-    current = found;
+    current.apply(found);
     isKnown = true;
   }
 
@@ -204,13 +199,13 @@ public final class FollowedKeys extends Part {
         BackgroundLog.warn("followed keys are stale: " + problem.getMessage());
       }
     } else if (item.text("type").equals("keys")) {
-      SortedMap<String, Json> found =
-          item.is("is_whole") ? new TreeMap<>() : new TreeMap<>(current);
-      item.each("removed").forEach(key -> found.remove(key.text()));
-      item.each("changed").forEach(entry -> found.put(entry.text("key"), entry));
-      var saved = new Json(Map.of("entries", found.values()));
-      withFile(file -> ListFolder.write(file, saved.toString()));
-      current = found;
+      var writes = current.writesOf(item);
+      withFile(
+          file -> {
+            var saved = new Json(Map.of("entries", current.entriesAfter(writes)));
+            ListFolder.write(file, saved.toString());
+          });
+      current.apply(writes);
       listedIn = session.id;
       isKnown = true;
     }

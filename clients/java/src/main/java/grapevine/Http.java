@@ -5,15 +5,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import grapevine.GrapevineException.Closed;
 import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /** Requests to the daemon, and the rules for repeating them. */
 final class Http {
+  private static final Set<Integer> REPEATED_STATUSES = Set.of(429, 503);
   final Duration timeout;
   final Deadline deadline = new Deadline();
   volatile boolean isClosed;
@@ -21,6 +22,9 @@ final class Http {
   private final Transport transport;
   private volatile Discovery.Endpoint endpoint;
   private volatile String overlay;
+
+  /** A body that is sent as it is, not as JSON. */
+  record RawBody(byte[] bytes) {}
 
   Http(Options options) {
     timeout = options.timeout;
@@ -34,7 +38,7 @@ final class Http {
    * later by the extra time.
    */
   Json request(String method, String path, Object body, TimeLimit limit, Duration extraTime) {
-    return request(method, path, body, limit, extraTime, Set.of(429, 503));
+    return request(method, path, body, limit, extraTime, REPEATED_STATUSES);
   }
 
   Json request(
@@ -44,6 +48,25 @@ final class Http {
       TimeLimit limit,
       Duration extraTime,
       Set<Integer> repeatedStatuses) {
+    return repeat(
+        method, limit, repeatedStatuses, () -> once(method, path, body, limit.plus(extraTime)));
+  }
+
+  /** A GET whose answer is returned as it is. It is repeated as any request is. */
+  byte[] getBytes(String path, TimeLimit limit) {
+    return repeat("GET", limit, REPEATED_STATUSES, () -> getBytesOnce(path, limit));
+  }
+
+  byte[] getBytesOnce(String path, TimeLimit limit) {
+    try {
+      return bytes(open("GET", path, null, limit), limit);
+    } catch (IOException failure) {
+      throw noAnswer("GET", path, failure);
+    }
+  }
+
+  private <T> T repeat(
+      String method, TimeLimit limit, Set<Integer> repeatedStatuses, Supplier<T> attempt) {
     // An attempt in the last moment would turn a known failure into an unknown outcome.
     long reserveNanos = Math.min(limit.nanosLeft() / 4, 500_000_000);
     boolean hasNewToken = false;
@@ -52,7 +75,7 @@ final class Http {
       long pause = pauseMs(failures);
       GrapevineException failure;
       try {
-        return once(method, path, body, limit.plus(extraTime));
+        return attempt.get();
       } catch (Refused refused) {
         failure = refused;
         pause = Math.max(pause, refused.retryAfterMs);
@@ -77,8 +100,12 @@ final class Http {
     try {
       return content(open(method, path, body, limit), limit);
     } catch (IOException failure) {
-      throw new Unavailable("no answer to " + method + " " + path, failure, true);
+      throw noAnswer(method, path, failure);
     }
+  }
+
+  private static Unavailable noAnswer(String method, String path, IOException failure) {
+    return new Unavailable("no answer to " + method + " " + path, failure, true);
   }
 
   Transport.Response open(String method, String path, Object body, TimeLimit limit)
@@ -88,9 +115,8 @@ final class Http {
     if (to == null) endpoint = to = discovery.find();
     var headers = new HashMap<String, String>();
     headers.put("accept", "application/json");
-    headers.put(
-        "content-type",
-        body instanceof EventBatch ? "application/octet-stream" : "application/json");
+    boolean isRaw = body instanceof EventBatch || body instanceof RawBody;
+    headers.put("content-type", isRaw ? "application/octet-stream" : "application/json");
     if (!to.token().isEmpty()) headers.put("authorization", "Bearer " + to.token().strip());
     var request =
         new Transport.Request(method, to.url(), path, headers, encode(body), to.tokenFile(), limit);
@@ -116,6 +142,7 @@ final class Http {
 
   private static byte[] encode(Object body) {
     if (body instanceof EventBatch batch) return batch.bytes();
+    if (body instanceof RawBody raw) return raw.bytes;
     return body == null ? new byte[0] : new Json(body).toString().getBytes(UTF_8);
   }
 
@@ -133,15 +160,17 @@ final class Http {
   }
 
   private Json content(Transport.Response response, TimeLimit limit) throws IOException {
+    String text = new String(bytes(response, limit), UTF_8);
+    if (text.isEmpty()) return new Json(null);
+    boolean isJson = response.header().apply("content-type").contains("json");
+    return isJson ? Json.parse(text) : new Json(text);
+  }
+
+  private byte[] bytes(Transport.Response response, TimeLimit limit) throws IOException {
     try (var body = response.body()) {
-      byte[] bytes =
-          body instanceof ByteArrayInputStream // The transport has read all of it.
-              ? body.readAllBytes()
-              : deadline.within(limit.left(), body, body::readAllBytes);
-      String text = new String(bytes, UTF_8);
-      if (text.isEmpty()) return new Json(null);
-      boolean isJson = response.header().apply("content-type").contains("json");
-      return isJson ? Json.parse(text) : new Json(text);
+      return body instanceof Transport.WholeBody whole
+          ? whole.bytes()
+          : deadline.within(limit.left(), body, body::readAllBytes);
     }
   }
 

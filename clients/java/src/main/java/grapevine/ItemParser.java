@@ -1,6 +1,5 @@
 package grapevine;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayOutputStream;
@@ -13,44 +12,56 @@ final class ItemParser {
   private final BiConsumer<Json, EventBatch> receiver;
   private final ByteArrayOutputStream partial = new ByteArrayOutputStream();
   private Json batchItem; // Not null while the bytes of its events are expected.
+  private byte[] events;
+  private int eventBytesRead;
 
   /** The receiver gets null as the events of every item but "batch". */
   ItemParser(BiConsumer<Json, EventBatch> receiver) {
     this.receiver = receiver;
   }
 
+  /** The index of the first line feed, or {@code end} without one. */
+  static int endOfLine(byte[] bytes, int at, int end) {
+    while (at < end && bytes[at] != '\n') at++;
+    return at;
+  }
+
   void feed(byte[] piece, int count) throws IOException {
-    // One character for each byte: String has the fastest search.
-    String letters = new String(piece, 0, count, ISO_8859_1);
     for (int at = 0; at < count; ) {
-      at = batchItem == null ? readLine(piece, at, letters) : readEvents(piece, at, count);
+      at = batchItem == null ? readLine(piece, at, count) : readEvents(piece, at, count);
     }
   }
 
-  private int readLine(byte[] piece, int at, String letters) throws IOException {
-    int end = letters.indexOf('\n', at);
-    partial.write(piece, at, (end < 0 ? letters.length() : end) - at);
+  private int readLine(byte[] piece, int at, int count) throws IOException {
+    int end = endOfLine(piece, at, count);
+    partial.write(piece, at, end - at);
     checkSize(partial.size());
-    if (end < 0) return letters.length();
+    if (end == count) return count;
     String line = partial.toString(UTF_8);
     partial.reset();
     if (line.startsWith("data: ")) {
       Json item = Json.parse(line.substring(6));
-      if (item.text("type").equals("batch")) batchItem = item;
+      if (item.text("type").equals("batch")) beginBatch(item);
       else receiver.accept(item, null);
     }
     return end + 1;
   }
 
+  private void beginBatch(Json item) throws IOException {
+    checkSize(item.number("bytes"));
+    batchItem = item;
+    events = new byte[(int) item.number("bytes")];
+    eventBytesRead = 0;
+  }
+
   private int readEvents(byte[] piece, int at, int end) throws IOException {
-    long size = batchItem.number("bytes");
-    checkSize(size);
-    int count = (int) Math.min(end - at, size - partial.size());
-    partial.write(piece, at, count);
-    if (partial.size() == size) {
-      receiver.accept(batchItem, EventBatch.parse(partial.toByteArray()));
-      partial.reset();
+    int count = Math.min(end - at, events.length - eventBytesRead);
+    System.arraycopy(piece, at, events, eventBytesRead, count);
+    eventBytesRead += count;
+    if (eventBytesRead == events.length) {
+      receiver.accept(batchItem, EventBatch.parse(events));
       batchItem = null;
+      events = null;
     }
     return at + count;
   }

@@ -14,6 +14,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -29,6 +30,7 @@ import javax.net.ssl.TrustManagerFactory;
 final class Transport {
   // A refusal that has made a write fail has arrived already, so a short time is enough.
   private static final Duration EARLY_ANSWER_TIME = Duration.ofMillis(100);
+  private static final int PRESIZED_BYTES_MAX = 8 << 20; // Nothing special in this value.
   private static final Pattern METHOD = Pattern.compile("[A-Za-z]+");
   private final Queue<Connection> idle = new ArrayBlockingQueue<>(8);
   private final String ca;
@@ -47,6 +49,17 @@ final class Transport {
 
   /** A header is "" if it is missing. Closing the body ends a read of another thread. */
   record Response(int status, UnaryOperator<String> header, InputStream body) {}
+
+  /** A body that the transport has read to its end. */
+  static final class WholeBody extends ByteArrayInputStream {
+    WholeBody(byte[] bytes) {
+      super(bytes);
+    }
+
+    byte[] bytes() {
+      return buf;
+    }
+  }
 
   Transport(String ca, Deadline deadline) {
     this.ca = ca;
@@ -145,11 +158,22 @@ final class Transport {
       return new Response(status, header, connection.body(isChunked));
     }
     int length = isEmpty ? 0 : Connection.number(header.apply("content-length"), 10);
-    byte[] body = connection.body(false).readNBytes(length);
-    if (body.length < length) throw new EOFException("the answer is cut");
+    byte[] body = readExactly(connection.body(false), length);
     if (header.apply("connection").equals("close") || !idle.offer(connection)) connection.close();
     if (isClosed) closeIdle();
-    return new Response(status, header, new ByteArrayInputStream(body));
+    return new Response(status, header, new WholeBody(body));
+  }
+
+  /** A long body gets its memory only as it arrives. */
+  private static byte[] readExactly(InputStream input, int length) throws IOException {
+    byte[] body = new byte[Math.min(length, PRESIZED_BYTES_MAX)];
+    for (int count = 0; count < length; ) {
+      if (count == body.length) body = Arrays.copyOf(body, (int) Math.min(length, 2L * count));
+      int more = input.read(body, count, body.length - count);
+      if (more < 0) throw new EOFException("the answer is cut");
+      count += more;
+    }
+    return body;
   }
 
   private synchronized SSLContext trust() {
