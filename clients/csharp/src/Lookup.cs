@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -70,8 +69,7 @@ namespace Grapevine {
       .OrderBy(group => group.Key).Select(group => ByWeight(group.ToArray())).FirstOrDefault();
 
     /// <summary>Picks the same as `grapevine owners KEY --service NAME`.</summary>
-    public Instance Owner(string key) => (last ?? list.Use()).Available
-      .OrderByDescending(each => Score(Hash(key), each)).FirstOrDefault();
+    public Instance Owner(string key) => (last ?? list.Use()).Owners.Of(key);
 
     public Task WaitAsync(int count = 1, CancellationToken token = default) =>
       Until(() => list.Current.Chosen.Count >= count, token);
@@ -107,24 +105,6 @@ namespace Grapevine {
       int left;
       lock (Dice) left = Dice.Next(instances.Sum(each => each.Weight));
       return instances.FirstOrDefault(each => (left -= each.Weight) < 0);
-    }
-
-    private static ulong Score(ulong key, Instance instance) {
-      var own = Hash(instance.Key);
-      return Enumerable.Range(0, instance.Weight)
-        .Max(draw => Scatter(key ^ Scatter(own + (ulong)draw)));
-    }
-
-    // FNV-1a, scattered.
-    private static ulong Hash(string text) => Scatter(Encoding.UTF8.GetBytes(text)
-      .Aggregate(0xcbf29ce484222325, (hash, next) => (hash ^ next) * 0x100000001b3));
-
-    // One step of splitmix64.
-    private static ulong Scatter(ulong value) {
-      value += 0x9e3779b97f4a7c15;
-      value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9;
-      value = (value ^ value >> 27) * 0x94d049bb133111eb;
-      return value ^ value >> 31;
     }
   }
 }

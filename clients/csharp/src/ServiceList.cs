@@ -9,11 +9,13 @@ namespace Grapevine {
   internal sealed class Snapshot {
     public Snapshot(Instance[] available, Heartbeat source) {
       (Available, Source) = (available, source);
+      Owners = new Owners(available);
       Chosen = Array.AsReadOnly(available.Where(each => !each.IsAvoided).ToArray());
     }
 
     public Instance[] Available { get; } // Also those that are avoided.
     public IReadOnlyList<Instance> Chosen { get; }
+    public Owners Owners { get; }
     public Heartbeat Source { get; } // Null before the first list.
     public bool IsStale => Source == null || Source.IsSilent;
   }
