@@ -26,7 +26,8 @@ internal static partial class LibraryTest {
       ALargeBodyGetsItsRefusal, CancellationEndsEveryCallToAStoppedDaemon,
       ClosingALookupTwiceKeepsItsEqual, ADroppedLookupIsCollected, ATimeoutEndsACallsFunction,
       OffSavesNothing, ADamagedFileIsNoList, AFileHasAtMost16MiB, ARefusalDeletesTheFile,
-      AGetIsNotRepeatedAfter504,
+      AGetIsNotRepeatedAfter504, ValuesMustMatchTheirLengths, AnEntryOwnsItsValueAndHasItsJson,
+      ChangesOmitAKeyThatCameAndWent,
       EachPublishHasItsOwnOutcome, AnEventOfABatchHasItsJson, The257thPublisherIsRefused,
       TheLastRangeCoversFailuresAboveTheLimit, EventsWaitBehindAFullBuffer,
       WaitingPublishesEndAtTheirDeadlines, The65537thWaitingPublishIsRefused,
@@ -40,6 +41,44 @@ internal static partial class LibraryTest {
           Expect(Task.Run(() => test(client)).Wait(DeadlineMs), test.Method.Name + " ends");
       }
     }
+  }
+
+  private static async Task ValuesMustMatchTheirLengths(GrapevineClient unused) {
+    foreach (var rest in new[] { "2}\na\n", "2}\na", "2}\nabc", "-1}\n", "null}\n", "0}" }) {
+      using (var daemon = new MockDaemon("off"))
+      using (var client = daemon.Client()) {
+        daemon.NextBody = "{\"type\":\"value\",\"value_bytes\":" + rest;
+        var entry = client.GetAsync("key");
+        if (rest != "2}\na\n") await Throws<UnavailableException>(() => entry);
+        else Expect(Encoding.UTF8.GetString((await entry).Value) == "a\n", "the value is whole");
+      }
+    }
+  }
+
+  private static async Task AnEntryOwnsItsValueAndHasItsJson(GrapevineClient client) {
+    Func<Json, string> textOf = data => string.Join(",", data.Fields.OrderBy(each => each.Key));
+    foreach (var filler in new byte[] { 0x61, 0xff }) {
+      var value = new[] { filler };
+      var written = await client.PutAsync("json", value);
+      value[0] = written.Value[0] = 0;
+      var plain = textOf(await client.RequestAsync("GET", "state/json"));
+      var listed = (await client.GetEntriesAsync("json")).Single();
+      foreach (var entry in new[] { written, await client.GetAsync("json"), listed })
+        Expect(entry.Value[0] == filler && textOf(entry.Data) == plain, $"{entry.Data} is whole");
+    }
+  }
+
+  private static async Task ChangesOmitAKeyThatCameAndWent(GrapevineClient client) {
+    await client.PutAsync("net/old", new byte[1]);
+    var keys = await client.FollowAsync("net/");
+    Expect((await keys.ChangesAsync()).Count == 1, "at first all keys differ");
+    foreach (var key in new[] { "net/brief", "net/old" }) {
+      await client.PutAsync(key, new byte[2]);
+      await client.DeleteAsync(key);
+    }
+    await Eventually(() => keys.Entries.Count == 0);
+    var change = (await keys.ChangesAsync()).Single();
+    Expect(change.Key == "net/old" && change.Entry == null, "only the old key has gone");
   }
 
   private static async Task CancellingAReadLosesNoItem(GrapevineClient client) {

@@ -78,6 +78,7 @@ internal static partial class LibraryTest {
     }
 
     public int GetCount { get; private set; }
+    public string NextBody { get; set; } // The next GET gets this instead of 504.
 
     public void Dispose() {
       Environment.SetEnvironmentVariable(Variable, before);
@@ -140,6 +141,12 @@ internal static partial class LibraryTest {
       if (method == "PUT" && lookupStatus == 200) {
         Send("{'type':'instances','subscription':'1','is_whole':true,'changed':"
           + "[{'id':'a','host_id':'h','address':'127.0.0.1','port':80,'weight':1}]}");
+      }
+      if (method == "GET" && NextBody != null) {
+        var body = NextBody;
+        NextBody = null;
+        writer.Write($"HTTP/1.1 200 OK\r\nContent-Length: {body.Length}\r\n\r\n{body}");
+        return;
       }
       if (method == "GET") GetCount++;
       var status = method == "POST" ? streamStatus : method == "PUT" ? lookupStatus

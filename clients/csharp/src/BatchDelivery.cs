@@ -22,8 +22,9 @@ namespace Grapevine {
       if (failure == null) return;
       if (!EventRoutes.NeedsSingleRequests(failure)) { Fail(first, last, failure); return; }
       for (var number = first; number <= last; number++) {
-        var body = EventRoutes.BodyOf(batch.NextTopic(), batch.Payload(), null);
-        var error = Outage ?? await Post("events", body);
+        var path = EventRoutes.PathOf(batch.NextTopic(), null);
+        var body = new RawBody(batch.Payload());
+        var error = Outage ?? await Post(path, body);
         if (error != null) Fail(number, number, error);
       }
     }

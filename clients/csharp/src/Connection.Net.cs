@@ -16,7 +16,7 @@ namespace Grapevine {
     // A key such as ".." must reach the daemon as it is.
     private static readonly UriCreationOptions Verbatim =
       new() { DangerousDisablePathAndQueryCanonicalization = true };
-    private readonly byte[] buffer = new byte[16 << 10];
+    private readonly byte[] buffer = new byte[72 << 10]; // The largest value, with its heads.
     private readonly HttpMessageInvoker client;
     private readonly string prefix;
     private volatile Socket socket;

@@ -16,7 +16,7 @@ namespace Grapevine {
   /// One task uses it. Dispose ends the waits of that task.</summary>
   internal sealed class Connection : IDisposable {
     private const int HeadBytesMax = 64 << 10;
-    private readonly byte[] buffer = new byte[16 << 10];
+    private readonly byte[] buffer = new byte[72 << 10]; // The largest value, with its heads.
     private readonly Dictionary<string, string> headers = new Dictionary<string, string>();
     private readonly Stopwatch silence = new Stopwatch();
     private volatile Socket socket;

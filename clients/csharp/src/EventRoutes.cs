@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using System.Threading.Tasks;
 
 namespace Grapevine {
@@ -12,8 +13,9 @@ namespace Grapevine {
     public Http Http => session.Http;
     public bool HasWaitingSubscriptions => session.HasWaitingParts;
 
-    public static object BodyOf(string topic, byte[] payload, string[] after) =>
-      new { topic, payload_base64 = payload, after };
+    public static string PathOf(string topic, string[] after) =>
+      $"events?topic={Uri.EscapeDataString(topic)}" + string.Concat(
+        (after ?? Array.Empty<string>()).Select(id => $"&after={Uri.EscapeDataString(id)}"));
     public static Exception TooManyCalls() =>
       new UnavailableException($"{WaitingCallsMax} events are waiting; await some of them first");
 

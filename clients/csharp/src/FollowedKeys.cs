@@ -9,7 +9,8 @@ namespace Grapevine {
   /// <summary>A copy of the keys below a prefix. Reads use whole keys, and do not wait.</summary>
   public sealed class FollowedKeys : Part {
     private const int OwnWriteMs = 1000, OwnWriteIntervalMs = 20;
-    private volatile EntriesByKey current; // Null at first. Replaced, never changed.
+    private volatile EntriesByKey current; // Null at first. The Watch guards its content.
+    // What ChangesAsync last saw of the keys that were written since.
     private EntriesByKey reported = new EntriesByKey();
     private volatile Heartbeat source; // Of the stream that keeps it current.
     private volatile RefusedException problem;
@@ -19,8 +20,13 @@ namespace Grapevine {
     }
 
     /// <summary>Sorted by key.</summary>
-    public IReadOnlyList<Entry> Entries =>
-      current.Values.Select(Entry.Of).OrderBy(each => each.Key, StringComparer.Ordinal).ToArray();
+    public IReadOnlyList<Entry> Entries {
+      get {
+        Json[] all;
+        lock (Watch) all = current.Values.ToArray();
+        return all.Select(Entry.Of).OrderBy(each => each.Key, StringComparer.Ordinal).ToArray();
+      }
+    }
 
     /// <summary>True while the daemon does not keep the copy current.</summary>
     public bool IsStale => Error != null || source?.IsSilent != false;
@@ -29,7 +35,7 @@ namespace Grapevine {
 
     /// <summary>Null for a missing key; ArgumentException for one outside the prefix.</summary>
     public Entry Get(string key) {
-      if (IsBelowPrefix(key)) return Entry.Of(Find(current, key));
+      if (IsBelowPrefix(key)) { lock (Watch) return Entry.Of(Find(current, key)); }
       throw new ArgumentException($"the key '{key}' is outside the followed prefix '{Prefix}'; "
         + $"give the whole key, such as '{Prefix}{key}'");
     }
@@ -41,11 +47,11 @@ namespace Grapevine {
     /// <summary>Waits for keys that differ from the last call; at first all do.</summary>
     public async Task<IReadOnlyList<KeyChange>> ChangesAsync(CancellationToken token = default) {
       while (true) {
-        await Until(() => current != reported, token).ConfigureAwait(false);
+        await Until(() => reported.Count > 0, token).ConfigureAwait(false);
         lock (Watch) {
-          var keys = current.Keys.Union(reported.Keys).Where(HasChanged);
+          var keys = reported.Keys.Where(HasChanged);
           var found = keys.OrderBy(key => key, StringComparer.Ordinal).Select(ChangeOf).ToArray();
-          reported = current;
+          reported = new EntriesByKey(); // An emptied one would keep its size.
           if (found.Length > 0) return found;
         }
       }
@@ -91,10 +97,26 @@ namespace Grapevine {
           Session.Report(new UnavailableException("followed keys are stale", why));
       }
       if (item["type"].Text != "keys") return;
-      var found = item["is_whole"].IsTrue ? new EntriesByKey() : new EntriesByKey(current);
-      foreach (var key in item["removed"].Items) found.Remove(key.Text);
-      foreach (var entry in item["changed"].Items) found[entry["key"].Text] = entry;
-      Watch.Update(() => { current = found; source = Session.Heartbeat; });
+      Watch.Update(() => {
+        current = current ?? new EntriesByKey();
+        if (item["is_whole"].IsTrue) {
+          foreach (var key in current.Keys.ToArray()) Remove(key);
+        }
+        foreach (var key in item["removed"].Items) Remove(key.Text);
+        foreach (var entry in item["changed"].Items) Put(entry["key"].Text, entry);
+        source = Session.Heartbeat;
+      });
+    }
+
+    private void Put(string key, Json entry) {
+      if (!reported.ContainsKey(key)) reported[key] = Find(current, key);
+      current[key] = entry;
+    }
+
+    private void Remove(string key) {
+      if (!reported.ContainsKey(key)) reported[key] = Find(current, key);
+      current.Remove(key);
+      if (reported[key].IsNull) reported.Remove(key); // Keys that come and go must not accumulate.
     }
 
     // A missing key has the version null.
@@ -102,8 +124,8 @@ namespace Grapevine {
       () => IsStale || Get(key)?.Version == version, deadline.AtMost(OwnWriteIntervalMs));
 
     private static async Task<string> LatestVersion(Http http, string key, Deadline deadline) {
-      var path = "state/" + Uri.EscapeDataString(key);
-      var sent = Task.Run(() => http.Once("GET", path, null, deadline));
+      var path = RawEntries.PathOf(key);
+      var sent = Task.Run(() => http.Once("GET", path, null, deadline, parse: RawEntries.Parse));
       try { return (await sent.ConfigureAwait(false))["version"].Text; }
       catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
     }

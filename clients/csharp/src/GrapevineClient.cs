@@ -108,8 +108,8 @@ namespace Grapevine {
     /// <summary>A key of the shared map, or null.</summary>
     public async Task<Entry> GetAsync(string key, CancellationToken token = default) {
       var deadline = Within(token);
-      var first = await OnKey("GET", "state/", key, null, token).ConfigureAwait(false);
-      return first == null ? null : await Whole(first.Data, deadline).ConfigureAwait(false);
+      var first = await ReadKey(RawEntries.PathOf(key), deadline).ConfigureAwait(false);
+      return first == null ? null : await Whole(first, deadline).ConfigureAwait(false);
     }
 
     /// <summary>Waits for the present keys with the prefix, and keeps a copy current.</summary>
@@ -120,9 +120,13 @@ namespace Grapevine {
     public async Task<Entry> PutAsync(string key, byte[] value, TimeSpan? ttl = null,
       CancellationToken token = default) {
       var deadline = Within(token);
-      var body = new { value_base64 = value, ttl_ms = Support.Ms(ttl) };
-      var written = await OnKey("PUT", "state/", key, body, token).ConfigureAwait(false);
-      await FollowedKeys.AwaitWrite(session, key, written?.Version, deadline).ConfigureAwait(false);
+      // The entry must not change with the caller's array.
+      var own = (byte[])value?.Clone() ?? throw new ArgumentNullException(nameof(value));
+      var path = $"state/{EscapeDataString(key)}?with_value=0"
+        + (ttl.HasValue ? $"&ttl_ms={Support.Ms(ttl)}" : "");
+      var sent = Send("PUT", path, new RawBody(own), head => new Entry(head, own), deadline);
+      var written = await sent.ConfigureAwait(false);
+      await FollowedKeys.AwaitWrite(session, key, written.Version, deadline).ConfigureAwait(false);
       return written;
     }
 
@@ -141,10 +145,10 @@ namespace Grapevine {
     public async Task<IReadOnlyList<Entry>> GetEntriesAsync(
       string prefix = "", CancellationToken token = default) {
       var (found, after) = (new List<Entry>(), "");
-      var path = $"state?limit=1000&prefix={EscapeDataString(prefix)}&after=";
+      var path = $"state?raw=1&limit=1000&prefix={EscapeDataString(prefix)}&after=";
       var deadline = Within(token);
       do {
-        var page = await Send("GET", path + after, null, it => it, deadline).ConfigureAwait(false);
+        var page = await ReadRaw(path + after, deadline).ConfigureAwait(false);
         foreach (var first in page["entries"].Items) {
           var entry = await Whole(first, deadline).ConfigureAwait(false);
           if (entry != null) found.Add(entry);
@@ -163,18 +167,27 @@ namespace Grapevine {
       Deadline deadline, long extraMs = 0) => Task.Run(async () =>
         read(await session.Http.Request(method, path, body, deadline, extraMs)));
 
+    private Task<Json> ReadRaw(string path, Deadline deadline) =>
+      Task.Run(() => session.Http.Request("GET", path, null, deadline, parse: RawEntries.Parse));
+
+    // Null if the key does not exist.
+    private async Task<Json> ReadKey(string path, Deadline deadline) {
+      try { return await ReadRaw(path, deadline).ConfigureAwait(false); }
+      catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
+    }
+
     // Reads the further pages of a set, which can be deleted or replaced meanwhile.
     private async Task<Entry> Whole(Json page, Deadline deadline) {
-      if (page["element_count"].Number <= page["elements"].Items.Count) return Entry.Of(page);
-      var path = "state/" + EscapeDataString(page["key"].Text) + "?elements_after=";
+      if (page["element_count"].Number <= page["elements"].Items.Count)
+        return RawEntries.EntryOf(page);
+      var path = RawEntries.PathOf(page["key"].Text) + "&elements_after=";
       var all = new List<Json>();
       while (page["elements"].Items.Count > 0) {
         all.AddRange(page["elements"].Items);
-        var sent = Send("GET", path + EscapeDataString(all.Last().Text), null, it => it, deadline);
-        try { page = await sent.ConfigureAwait(false); }
-        catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
+        var next = ReadKey(path + EscapeDataString(all.Last().Text), deadline);
+        if ((page = await next.ConfigureAwait(false)) == null) return null;
       }
-      if (page["type"].Text != "set") return Entry.Of(page);
+      if (page["type"].Text != "set") return RawEntries.EntryOf(page);
       var fields = page.Fields.ToDictionary(each => each.Key, each => each.Value);
       fields["elements"] = new Json(all);
       fields["element_count"] = new Json((long)all.Count);

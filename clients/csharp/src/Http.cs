@@ -9,10 +9,21 @@ namespace Grapevine {
   /// <summary>What a request does after the status 429.</summary>
   internal enum WhenBusy { Wait, Fail }
 
+  /// <summary>A body that is sent as it is, not as JSON.</summary>
+  internal sealed class RawBody {
+    public RawBody(byte[] bytes) { Bytes = bytes; }
+
+    public byte[] Bytes { get; }
+  }
+
+  /// <summary>Reads a good answer that is not JSON.</summary>
+  internal delegate Json AnswerParser(ArraySegment<byte> body);
+
   /// <summary>Sends requests to the daemon, and has the rules for repeating them.</summary>
   internal sealed class Http : IDisposable {
     public const int IdleMsMax = 30000; // The daemon closes a connection after 60 seconds.
     private const int IdleConnectionsMax = 8;
+    private const int PresizedBytesMax = 8 << 20; // A longer answer gets memory as it arrives.
     private readonly CancellationTokenSource life = new CancellationTokenSource();
     private readonly Stack<Connection> idle = new Stack<Connection>(); // Also guards target.
     private Target target;
@@ -42,10 +53,10 @@ namespace Grapevine {
 
     /// <summary>Repeats a request until the timeout, while that cannot repeat its effect.</summary>
     public async Task<Json> Request(string method, string path, object body, Deadline deadline,
-      long extraMs = 0, WhenBusy whenBusy = WhenBusy.Wait) {
+      long extraMs = 0, WhenBusy whenBusy = WhenBusy.Wait, AnswerParser parse = null) {
       var hasNewToken = false;
       for (var failures = 0; ; failures++) {
-        try { return await Once(method, path, body, deadline.Plus(extraMs)); }
+        try { return await Once(method, path, body, deadline.Plus(extraMs), parse: parse); }
         catch (GrapevineException error) when (!Support.IsInDoubt(error)) {
           var status = Support.StatusOf(error);
           if (status == 429 && whenBusy == WhenBusy.Fail) throw;
@@ -66,11 +77,11 @@ namespace Grapevine {
     /// <summary>A good answer goes to read, with the source that limits its time.</summary>
     public async Task<Json> Once(
       string method, string path, object body, Deadline deadline,
-      Func<Connection, CancellationTokenSource, Task<Json>> read = null) {
-      var batch = body as EventBatch;
-      var type = batch == null ? "application/json" : "application/octet-stream";
-      var content = batch != null ? batch.ToArray()
-        : Encoding.UTF8.GetBytes(body == null ? "" : Json.Write(body));
+      Func<Connection, CancellationTokenSource, Task<Json>> read = null,
+      AnswerParser parse = null) {
+      var raw = (body as EventBatch)?.ToArray() ?? (body as RawBody)?.Bytes;
+      var type = raw == null ? "application/json" : "application/octet-stream";
+      var content = raw ?? Encoding.UTF8.GetBytes(body == null ? "" : Json.Write(body));
       if (path[0] != '/')
         path = $"/v1/overlays/{Uri.EscapeDataString(overlay ?? await Overlay(deadline))}/{path}";
       var isComplete = false;
@@ -84,7 +95,7 @@ namespace Grapevine {
         using (limit.Token.Register(connection.Dispose)) {
           var status = await connection.Send(method, path, type, content, limit.Token);
           if (status < 300 && read != null) return await read(connection, limit);
-          var answer = await ReadAnswer(connection);
+          var answer = await ReadAnswer(connection, status < 300 ? parse : null);
           isComplete = true;
           if (status < 300) return answer;
           var refused = new RefusedException(status, answer, connection.Header("retry-after"));
@@ -119,11 +130,17 @@ namespace Grapevine {
       }
     }
 
-    private static async Task<Json> ReadAnswer(Connection connection) {
-      var content = new MemoryStream();
+    private static int RoomFor(string contentLength) =>
+      uint.TryParse(contentLength, out var bytes) ? (int)Math.Min(bytes, PresizedBytesMax) : 0;
+
+    private static async Task<Json> ReadAnswer(Connection connection, AnswerParser parse) {
+      var content = new MemoryStream(RoomFor(connection.Header("content-length")));
       for (ArraySegment<byte> piece; (piece = await connection.Read()).Count > 0;)
         content.Write(piece.Array, piece.Offset, piece.Count);
-      var (text, type) = (Support.Utf8(content.ToArray()), connection.Header("content-type"));
+      var body = new ArraySegment<byte>(content.GetBuffer(), 0, (int)content.Length);
+      if (parse != null) return parse(body);
+      var text = Encoding.UTF8.GetString(body.Array, 0, body.Count);
+      var type = connection.Header("content-type");
       var isJson = type.Contains("/json") || type.Contains("+json");
       return text == "" ? Json.Null : isJson ? Json.Parse(text) : new Json(text);
     }

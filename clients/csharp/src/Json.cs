@@ -32,6 +32,15 @@ namespace Grapevine {
     internal object Content => value;
     internal static Json Of(Dictionary<string, object> fields) => new Json(fields
       .Where(each => each.Value != null).ToDictionary(each => each.Key, each => each.Value));
+
+    /// <summary>Adds bytes as the daemon does: as text if they are UTF-8, else as base64.</summary>
+    internal static Json WithBytes(Dictionary<string, Json> fields, string key, byte[] bytes) {
+      var text = Support.Utf8(bytes);
+      if (Encoding.UTF8.GetBytes(text).SequenceEqual(bytes)) fields[key] = new Json(text);
+      else fields[key + "_base64"] = new Json(Convert.ToBase64String(bytes));
+      return new Json(fields);
+    }
+
     internal T[] Map<T>(Func<Json, T> read) => Items.Select(read).ToArray();
     internal Dictionary<string, string> ToTexts() =>
       Fields.ToDictionary(field => field.Key, field => field.Value.Text);

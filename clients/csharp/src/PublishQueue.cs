@@ -20,7 +20,12 @@ namespace Grapevine {
     private enum Stage { Waiting, Alone, InBatch }
 
     public Task<string> Add(string topic, byte[] payload, string[] after, Deadline deadline) {
-      var call = new QueuedCall { Topic = topic, Payload = payload, After = after, End = deadline };
+      var call = new QueuedCall {
+        Topic = topic ?? throw new ArgumentNullException(nameof(topic)),
+        Payload = payload ?? throw new ArgumentNullException(nameof(payload)),
+        After = after,
+        End = deadline,
+      };
       lock (calls) {
         if (!isSending) {
           isSending = true;
@@ -116,9 +121,9 @@ namespace Grapevine {
     }
 
     private async Task<string> SendAlone(QueuedCall call) {
-      var body = EventRoutes.BodyOf(call.Topic, call.Payload, call.After);
+      var path = EventRoutes.PathOf(call.Topic, call.After);
       try {
-        var answer = await routes.Post("events", body, call.End, WhenBusy.Wait);
+        var answer = await routes.Post(path, new RawBody(call.Payload), call.End, WhenBusy.Wait);
         lastFailure = null;
         return answer["id"].Text;
       }
@@ -163,7 +168,7 @@ namespace Grapevine {
         new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
 
       public bool TryJoin(EventBatch batch) {
-        if (IsSingly || Topic == null || Payload == null || After?.Length > 0) return false;
+        if (IsSingly || After?.Length > 0) return false;
         if (End.IsOver || End.Token.IsCancellationRequested) return false;
         var topic = Encoding.UTF8.GetBytes(Topic);
         return EventBatch.IsAllowed(topic, Payload) && batch.Add(topic, Payload);

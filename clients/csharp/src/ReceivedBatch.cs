@@ -1,6 +1,4 @@
-using System;
 using System.Linq;
-using System.Text;
 
 namespace Grapevine {
   /// <summary>The events of one item "batch", and how far the application has read them.</summary>
@@ -28,11 +26,7 @@ namespace Grapevine {
       fields["id"] = new Json(one.Id);
       fields["sequence"] = new Json(one.Sequence);
       fields["topic"] = new Json(one.Topic);
-      var text = one.Text;
-      var isText = Encoding.UTF8.GetBytes(text).SequenceEqual(one.Payload);
-      if (isText) fields["payload"] = new Json(text);
-      else fields["payload_base64"] = new Json(Convert.ToBase64String(one.Payload));
-      return new Json(fields);
+      return Json.WithBytes(fields, "payload", one.Payload);
     }
 
     /// <summary>Null if no further event matches the subscription.</summary>

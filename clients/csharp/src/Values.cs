@@ -128,16 +128,29 @@ namespace Grapevine {
 
   /// <summary>A key of the shared map. Its type is value, counter or set.</summary>
   public sealed class Entry : Value {
-    public string Key => Data["key"].Text;
-    public string Type => Data["type"].Text;
-    public string Version => Data["version"].Text;
-    public byte[] Value => Data.BytesAt("value");
-    public long Count => Data["count"].Number;
-    public IReadOnlyList<string> Elements => Data["elements"].Map(each => each.Text);
+    // Only a value that came as raw bytes has these. Its JSON is made when it is read.
+    private readonly Json head;
+    private readonly byte[] value;
+
+    public Entry() { }
+
+    internal Entry(Json head, byte[] value) { this.head = head; this.value = value; }
+
+    public string Key => Head["key"].Text;
+    public string Type => Head["type"].Text;
+    public string Version => Head["version"].Text;
+    public byte[] Value => (byte[])value?.Clone() ?? Data.BytesAt("value");
+    public long Count => Head["count"].Number;
+    public IReadOnlyList<string> Elements => Head["elements"].Map(each => each.Text);
 
     /// <summary>Writes and subscriptions list only 1,024 of the elements.</summary>
-    public long ElementCount => Data["element_count"].Number;
+    public long ElementCount => Head["element_count"].Number;
+    private Json Head => head ?? Data;
     internal static Entry Of(Json data) => data.IsNull ? null : new Entry { Data = data };
+
+    internal override Json MakeData() => head == null ? null : Json.WithBytes(
+      head.Fields.Where(each => each.Key != "value_bytes")
+        .ToDictionary(each => each.Key, each => each.Value), "value", value);
   }
 
   /// <summary>Programs on one host. They are confirmed, assumed, behind or refused.</summary>
