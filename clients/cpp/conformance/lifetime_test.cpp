@@ -13,6 +13,7 @@
 
 #include "../src/balancer.hpp"
 #include "../src/outbox.hpp"
+#include "../src/raw_state.hpp"
 
 namespace {
 using namespace grapevine;
@@ -138,6 +139,14 @@ void text_cannot_break_a_request(const TestGroup& group) {
     expect(throws<std::invalid_argument>([] { Client({.url = "http://127.0.0.1:65536"}); }));
     expect(throws<Refused>([&] { client.publish("\xff", ""); }));
     expect(throws<Refused>([&] { client.publish("large", std::string(8 << 20, 'x')); }));
+}
+
+void a_raw_value_must_have_its_stated_size() {
+    const std::string head = R"({"type": "value", "value_bytes": 2})";
+    expect(detail::read_raw_entry(head + "\na\n").value == "a\n");
+    for (const char* rest : {"", "\na", "\nabc"}) {
+        expect(throws<Error>([&] { detail::read_raw_entry(head + rest); }));
+    }
 }
 
 /// Stops the daemon while it exists.
@@ -343,6 +352,7 @@ int main() {
     a_handler_runs_64_queries_and_reports_the_next(group);
     a_fork_neither_keeps_nor_ends_a_registration(group);
     text_cannot_break_a_request(group);
+    a_raw_value_must_have_its_stated_size();
     times_and_stop_tokens_are_limits(group);
     a_client_keeps_128_destroyed_lookups(group);
     a_failure_lasts_ten_seconds_or_until_the_instance_leaves();

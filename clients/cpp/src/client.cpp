@@ -1,3 +1,4 @@
+#include "raw_state.hpp"
 #include "session.hpp"
 
 namespace grapevine {
@@ -10,22 +11,21 @@ json::value call(Client& client, const char* method, const std::string& path,
     return answer.empty() ? json::value() : parse(answer);
 }
 
-/// Returns null for a missing key.
-json::value call_on_key(Client& client, const char* method, const std::string& path) try {
-    return call(client, method, path);
+/// A missing key is no failure.
+void erase_key(Client& client, const std::string& path) try {
+    client.request("DELETE", path);
 } catch (const Refused& error) {
     if (error.status != 404 || error.field != "key") throw;
-    return {};
 }
 
 /// Reads the further pages of a set, which can be deleted or replaced meanwhile.
 std::optional<Entry> whole(Session& session, Entry page, const Deadline& deadline) try {
     if (page.type != "set" || page.count <= std::ssize(page.elements)) return page;
-    const std::string path = "state/" + escape(page.key) + "?elements_after=";
+    const std::string path = "state/" + escape(page.key) + "?raw=1&elements_after=";
     Strings all;
     while (!page.elements.empty()) {
         all.insert(all.end(), page.elements.begin(), page.elements.end());
-        page = read_entry(parse(session.http.send({"GET", path + escape(all.back())}, deadline)));
+        page = read_raw_entry(session.http.send({"GET", path + escape(all.back())}, deadline));
     }
     if (page.type != "set") return page;
     page.count = std::ssize(all);
@@ -94,9 +94,7 @@ std::string Client::publish(const std::string& topic, std::string_view payload,
     auto& session = use<Session>(resource_);
     const Deadline deadline = session.deadline(limit_);
     if (session.has_waiting_parts) session.ready(deadline);  // A subscription must get this event.
-    const json::object body{
-        {"topic", topic}, {"payload_base64", base64(payload)}, {"after", to_json(after)}};
-    const auto answer = session.http.send({"POST", "events", json::serialize(body)}, deadline);
+    const auto answer = session.http.send(publish_call(topic, payload, after), deadline);
     return Json(parse(answer))["id"].text();
 }
 
@@ -138,22 +136,26 @@ void Client::set_record(const std::string& key, const std::string& value) {
 }
 
 void Client::erase_record(const std::string& key) {
-    call_on_key(*this, "DELETE", "record/" + escape(key));
+    erase_key(*this, "record/" + escape(key));
 }
 
-std::optional<Entry> Client::get(const std::string& key) {
+std::optional<Entry> Client::get(const std::string& key) try {
     auto& session = use<Session>(resource_);
     const Deadline deadline = session.deadline(limit_);
-    const json::value entry = call_on_key(*this, "GET", "state/" + escape(key));
-    return entry.is_null() ? std::nullopt : whole(session, read_entry(entry), deadline);
+    const Call read{"GET", "state/" + escape(key) + "?raw=1"};
+    return whole(session, read_raw_entry(session.http.send(read, deadline)), deadline);
+} catch (const Refused& error) {
+    if (error.status != 404 || error.field != "key") throw;
+    return {};
 }
 
 Entry Client::put(const std::string& key, std::string_view value, std::optional<Duration> ttl) {
-    json::object body{{"value_base64", base64(value)}};
-    if (ttl) body["ttl_ms"] = ttl->count();
+    Call write{"PUT", "state/" + escape(key) + "?with_value=0", std::string(value), kRawBytes};
+    if (ttl) write.path += "&ttl_ms=" + std::to_string(ttl->count());
     auto& session = use<Session>(resource_);
     const Deadline deadline = session.deadline(limit_);
-    Entry entry = read_entry(call(*this, "PUT", "state/" + escape(key), body));
+    Entry entry = read_entry(parse(session.http.send(write, deadline)));
+    entry.value = std::move(write.body);
     wait_for_copies(session, entry, deadline);
     return entry;
 }
@@ -170,21 +172,21 @@ Entry Client::change_set(const std::string& key, const Strings& add, const Strin
 }
 
 void Client::erase(const std::string& key) {
-    call_on_key(*this, "DELETE", "state/" + escape(key));
+    erase_key(*this, "state/" + escape(key));
 }
 
 std::vector<Entry> Client::entries(const std::string& prefix) {
-    const std::string path = "state?limit=1000&prefix=" + escape(prefix) + "&after=";
+    const std::string path = "state?raw=1&limit=1000&prefix=" + escape(prefix) + "&after=";
     auto& session = use<Session>(resource_);
     const Deadline deadline = session.deadline(limit_);
     std::vector<Entry> all;
     for (std::string next;;) {
-        const json::value page = parse(session.http.send({"GET", path + escape(next)}, deadline));
-        for (const Json each : Json(page)["entries"].list()) {
-            if (auto entry = whole(session, read_entry(each), deadline))
+        StatePage page = read_raw_page(session.http.send({"GET", path + escape(next)}, deadline));
+        for (Entry& each : page.entries) {
+            if (auto entry = whole(session, std::move(each), deadline))
                 all.push_back(*std::move(entry));
         }
-        next = Json(page)["next"].text();
+        next = std::move(page.next);
         if (next.empty()) return all;
     }
 }

@@ -19,7 +19,6 @@
 namespace grapevine::detail {
 namespace {
 
-constexpr int kChunkBytes = 64 << 10;
 constexpr std::size_t kBufferedBytesMax = 64 << 20;  // Of an answer, or of a line of the stream.
 constexpr int kResolversMax = 64;  // At the limit, a request waits as for a daemon that is away.
 
@@ -235,17 +234,18 @@ Response Connection::exchange(const std::string& request, const Consumer& consum
     } catch (const Unavailable&) {
         was_sent = false;  // The daemon may have refused it before its end, so read on.
     }
-    std::string input, chunk(kChunkBytes, '\0');
-    const auto decrypt = [&] { return SSL_read(tls_.get(), chunk.data(), kChunkBytes); };
+    std::string input;  // The bytes that the parser has not accepted yet.
+    const auto decrypt = [&] { return SSL_read(tls_.get(), chunk_.data(), kChunkBytes); };
     try {
         while (!parser.is_done()) {
-            const std::size_t size = tls_ ? run_tls(decrypt) : receive(chunk.data(), kChunkBytes);
+            const std::size_t size = tls_ ? run_tls(decrypt) : receive(chunk_.data(), kChunkBytes);
             if (size == 0 && !parser.is_header_done()) fail("the connection was lost");
             boost::beast::error_code error;
             if (size == 0) parser.put_eof(error);
-            auto rest = boost::asio::buffer(input.append(chunk, 0, size));
+            boost::asio::const_buffer rest(chunk_.data(), size);
+            if (!input.empty()) rest = boost::asio::buffer(input.append(chunk_.data(), size));
             while (!error && !parser.is_done() && rest.size() > 0) rest += parser.put(rest, error);
-            input.erase(0, input.size() - rest.size());
+            input = std::string(static_cast<const char*>(rest.data()), rest.size());
             if (consume && answer.result_int() < 300) consume(answer.body());
             if (input.size() + answer.body().size() > kBufferedBytesMax) fail("it sends too much");
             if (error == http::error::partial_message) fail("the connection was lost");

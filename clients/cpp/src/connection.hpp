@@ -67,7 +67,11 @@ private:
     std::size_t receive(char* into, std::size_t size);
     std::size_t run_tls(const std::function<int()>& operation);
 
+    /// Twice the largest value of a key, so that one read takes such a response with its head.
+    static constexpr int kChunkBytes = 128 << 10;
+
     int socket_ = -1;
+    std::vector<char> chunk_ = std::vector<char>(kChunkBytes);  ///< The buffer of each read.
     std::unique_ptr<SSL, decltype(&SSL_free)> tls_{nullptr, SSL_free};
 };
 

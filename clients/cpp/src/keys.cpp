@@ -1,4 +1,5 @@
 // Followed keys.
+#include "raw_state.hpp"
 #include "session.hpp"
 
 namespace grapevine {
@@ -76,7 +77,8 @@ struct KeysPart : Part {
 /// Empty for a missing key, and nothing if the request fails.
 std::optional<std::string> read_version(Session& session, const std::string& key,
                                         const Deadline& until) try {
-    return read_entry(parse(session.http.once({"GET", "state/" + escape(key)}, until))).version;
+    const Call read{"GET", "state/" + escape(key) + "?raw=1"};
+    return read_raw_entry(session.http.once(read, until)).version;
 } catch (const Refused& error) {
     if (error.status == 404 && error.field == "key") return "";
     return {};

@@ -94,7 +94,7 @@ private:
 
     /// Returns the number of the first event that has no outcome yet.
     std::uint64_t send(Outbox::Batch batch) {
-        const Call call{"POST", "batches", std::move(batch.entries), "application/octet-stream"};
+        const Call call{"POST", "batches", std::move(batch.entries), kRawBytes};
         const std::uint64_t next = batch.first + batch.count;
         const auto failure = post(call, batch.first, next - 1);
         if (!failure) return next;
@@ -107,8 +107,7 @@ private:
     std::uint64_t send_singly(std::uint64_t number, std::string_view entries) {
         for (; !entries.empty(); ++number) {
             const auto [topic, payload] = BatchEntry::take(entries);
-            const json::object body{{"topic", topic}, {"payload_base64", base64(payload)}};
-            const auto failure = post({"POST", "events", json::serialize(body)}, number, number);
+            const auto failure = post(publish_call(topic, payload), number, number);
             if (failure && is_general(*failure)) return give_up(*failure);
             if (failure) fail(*failure);
         }

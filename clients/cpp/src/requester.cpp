@@ -68,6 +68,12 @@ std::string escape(std::string_view text) {
     return escaped;
 }
 
+Call publish_call(std::string_view topic, std::string_view payload, const Strings& after) {
+    std::string path = "events?topic=" + escape(topic);
+    for (const std::string& id : after) path += "&after=" + escape(id);
+    return {"POST", std::move(path), std::string(payload), kRawBytes};
+}
+
 std::string variable(const std::string& name, const std::string& otherwise) {
     const char* value = std::getenv(name.c_str());
     return value && *value ? value : otherwise;
@@ -174,7 +180,8 @@ std::string Requester::once(const Call& call, const Deadline& deadline,
     std::string request = call.method + " " + to->address.prefix + path + " HTTP/1.1\r\nHost: ";
     request += to->address.authority + (to->token.empty() ? "" : "\r\nAuthorization: Bearer ");
     request += to->token + "\r\nAccept: application/json\r\nContent-Type: " + call.media_type;
-    request += "\r\nContent-Length: " + std::to_string(call.body.size()) + "\r\n\r\n" + call.body;
+    request += "\r\nContent-Length: " + std::to_string(call.body.size()) + "\r\n\r\n";
+    request += call.body;
     Response response;
     try {
         if (is_new) connection->open(to->address, options.ca, to->user);

@@ -9,10 +9,15 @@ namespace grapevine::detail {
 constexpr std::chrono::seconds kSilenceMax(45);  ///< Then the stream counts as lost.
 constexpr int kUnknownOutcome = 504;  ///< The daemon does not know whether it has made the change.
 
+constexpr const char* kRawBytes = "application/octet-stream";
+
 struct Call {
     std::string method, path, body{};
     const char* media_type = "application/json";
 };
+
+/// The request that publishes one event.
+Call publish_call(std::string_view topic, std::string_view payload, const Strings& after = {});
 
 enum class IfBusy : std::uint8_t { wait, fail };  ///< What follows the status 429.
 
