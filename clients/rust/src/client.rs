@@ -1,8 +1,8 @@
 use crate::deadline::Deadline;
-use crate::http::{call, escape, Http};
+use crate::http::{call, escape, event_path, raw_call, Http};
 use crate::publisher::Publishers;
-use crate::values::{base64, record, Entry, Member};
-use crate::{builders::ceil_ms, session::Session, Error, Options, Result};
+use crate::values::{record, Entry, Member};
+use crate::{builders::ceil_ms, raw_state, session::Session, Error, Options, Result};
 use serde::{de::DeserializeOwned, Deserialize, Serialize};
 use serde_json::{json, Value};
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
@@ -81,8 +81,9 @@ impl Client {
         if self.session().link.lock().has_waiting_parts {
             self.session().ready(deadline)?; // An earlier subscription must get this event.
         }
-        let body = json!({"topic": topic, "payload_base64": base64(data), "after": ids});
-        let answer = self.session().http.request(&call("POST", "events", body, deadline))?;
+        let path = event_path(topic, ids);
+        let answer =
+            self.session().http.request(&raw_call("POST", &path, data.as_ref(), deadline))?;
         Ok(String::deserialize(&answer["id"])?)
     }
 
@@ -105,24 +106,23 @@ impl Client {
     }
 
     pub fn delete_record(&self, key: &str) -> Result<()> {
-        self.if_present::<Value>("DELETE", "record", key).map(drop)
+        self.delete_key("record", key)
     }
 
     /// A key of the shared map.
     pub fn get(&self, key: &str) -> Result<Option<Entry>> {
         let deadline = self.deadline();
-        self.if_present("GET", "state", key)?.map_or(Ok(None), |first| self.whole(first, deadline))
+        self.read_key(key, "", deadline)?.map_or(Ok(None), |first| self.whole(first, deadline))
     }
 
     /// Sets a value, which expires after `ttl`. It waits up to a second until the followed keys of
     /// this client have the write.
     pub fn put(&self, key: &str, value: impl AsRef<[u8]>, ttl: Option<Duration>) -> Result<Entry> {
-        let mut body = json!({ "value_base64": base64(value) });
-        if let Some(ttl) = ttl {
-            body["ttl_ms"] = json!(ceil_ms(ttl));
-        }
-        let deadline = self.deadline();
-        let written = self.change(key, body)?;
+        let lifetime = ttl.map_or(String::new(), |ttl| format!("&ttl_ms={}", ceil_ms(ttl)));
+        let path = format!("state/{}?with_value=0{lifetime}", escape(key));
+        let (value, deadline) = (value.as_ref(), self.deadline());
+        let answer = self.session().http.request(&raw_call("PUT", &path, value, deadline))?;
+        let written = Entry { value: value.into(), ..Entry::deserialize(answer)? };
         self.await_copies(&written, deadline);
         Ok(written)
     }
@@ -138,19 +138,20 @@ impl Client {
     }
 
     pub fn delete(&self, key: &str) -> Result<()> {
-        self.if_present::<Value>("DELETE", "state", key).map(drop)
+        self.delete_key("state", key)
     }
 
     /// All keys of the shared map that begin with `prefix`, sorted.
     pub fn entries(&self, prefix: &str) -> Result<Vec<Entry>> {
         let (mut found, mut after, deadline) = (Vec::new(), String::new(), self.deadline());
         loop {
-            let path = format!("state?limit=1000&prefix={}&after={after}", escape(prefix));
-            let page = self.session().http.request(&call("GET", &path, Value::Null, deadline))?;
-            for first in Vec::<Entry>::deserialize(&page["entries"])? {
+            let path = format!("state?raw=1&limit=1000&prefix={}&after={after}", escape(prefix));
+            let read = call("GET", &path, Value::Null, deadline);
+            let page = self.session().http.request_as(&read, &|_, body| raw_state::page(body))?;
+            for first in page.entries {
                 found.extend(self.whole(first, deadline)?);
             }
-            after = escape(page["next"].as_str().unwrap_or_default());
+            after = escape(&page.next.unwrap_or_default());
             if after.is_empty() {
                 return Ok(found);
             }
@@ -191,13 +192,11 @@ impl Client {
         }
         let mut all = Vec::new();
         while let Some(last) = page.elements.last() {
-            let path = format!("state/{}?elements_after={}", escape(&page.key), escape(last));
+            let query = format!("&elements_after={}", escape(last));
             all.append(&mut page.elements);
-            page = match self.session().http.request(&call("GET", &path, Value::Null, deadline)) {
-                Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => {
-                    return Ok(None)
-                }
-                other => Entry::deserialize(other?)?,
+            page = match self.read_key(&page.key, &query, deadline)? {
+                Some(next) => next,
+                None => return Ok(None),
             };
         }
         if page.kind == "set" {
@@ -206,15 +205,21 @@ impl Client {
         Ok(Some(page))
     }
 
-    fn if_present<T: DeserializeOwned>(
-        &self,
-        verb: &str,
-        at: &str,
-        key: &str,
-    ) -> Result<Option<T>> {
-        match self.request(verb, &format!("{at}/{}", escape(key)), ()) {
-            Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => Ok(None),
-            other => other.map(Some),
-        }
+    fn read_key(&self, key: &str, query: &str, deadline: Deadline) -> Result<Option<Entry>> {
+        let path = format!("state/{}?raw=1{query}", escape(key));
+        let read = call("GET", &path, Value::Null, deadline);
+        if_present(self.session().http.request_as(&read, &|_, body| raw_state::entry(body)))
+    }
+
+    fn delete_key(&self, map: &str, key: &str) -> Result<()> {
+        if_present(self.request::<Value>("DELETE", &format!("{map}/{}", escape(key)), ())).map(drop)
+    }
+}
+
+/// `None` for a missing key.
+pub(crate) fn if_present<T>(result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => Ok(None),
+        other => other.map(Some),
     }
 }

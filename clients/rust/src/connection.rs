@@ -14,6 +14,8 @@ const CONNECT_TIME_MAX: Duration = Duration::from_secs(5); // Then the next addr
 const IDLE_TIME_MAX: Duration = Duration::from_secs(30); // The daemon closes it after 60 seconds.
 const HEAD_LINE_BYTES_MAX: u64 = 16 << 10;
 const HEADERS_MAX: usize = 100;
+/// Twice the largest value of a key, so that one read takes such a response with its head.
+const READ_BYTES_MAX: usize = 128 << 10;
 
 pub type Fallible<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
@@ -149,10 +151,13 @@ impl Connection {
     ) -> Fallible<Self> {
         let deadline = Arc::new(Mutex::new(deadline));
         let timed = Timed(on.clone(), deadline.clone());
-        let stream = BufReader::new(match endpoint.url.starts_with("https:") {
-            true => encrypt(timed, host_and_port(&endpoint.url)?.0, ca)?,
-            false => Box::new(timed),
-        });
+        let stream = BufReader::with_capacity(
+            READ_BYTES_MAX,
+            match endpoint.url.starts_with("https:") {
+                true => encrypt(timed, host_and_port(&endpoint.url)?.0, ca)?,
+                false => Box::new(timed),
+            },
+        );
         let (socket, headers, used_at) = (on, HashMap::new(), Instant::now());
         Ok(Self {
             endpoint,
@@ -214,6 +219,12 @@ impl Connection {
             self.bytes_left = self.header("content-length").parse().or(Err("no length"))?;
         }
         Ok(status)
+    }
+
+    pub fn read_body(&mut self) -> io::Result<Vec<u8>> {
+        // The bound keeps a wrong length from reserving memory that no bytes fill.
+        let mut body = Vec::with_capacity(self.bytes_left.min(READ_BYTES_MAX as u64) as usize);
+        self.read_to_end(&mut body).map(|_| body)
     }
 
     fn head(&mut self) -> Fallible<String> {

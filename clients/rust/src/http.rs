@@ -7,7 +7,7 @@ use crate::monitor::{lock, spawn, Monitor};
 use crate::options::{is_word, Endpoint, Options};
 use serde_json::Value;
 use std::borrow::Cow;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, ErrorKind};
 use std::net::{Shutdown, TcpStream};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
@@ -21,7 +21,11 @@ const EARLY_ANSWER_TIME: Duration = Duration::from_millis(100);
 /// The daemon does not know whether it has made the change.
 pub const UNKNOWN_OUTCOME: u16 = 504;
 
-pub const JSON: &str = "application/json";
+const JSON: &str = "application/json";
+const RAW_BYTES: &str = "application/octet-stream";
+
+/// Turns a body into a result. It gets the media type too.
+type Decode<'a, T> = &'a dyn Fn(&str, &[u8]) -> Fallible<T>;
 
 pub struct Http {
     pub timeout: Duration,
@@ -52,20 +56,36 @@ pub fn call<'a>(method: &'a str, path: &'a str, body: Value, deadline: Deadline)
     Call { method, path, media_type: JSON, body: body.into(), waits_if_busy: true, deadline }
 }
 
-/// A request of a publisher, which has its own rule for the status 429.
-pub fn publication<'a>(
+/// A request whose body is not JSON.
+pub fn raw_call<'a>(
+    method: &'a str,
     path: &'a str,
-    media_type: &'a str,
     body: &'a [u8],
     deadline: Deadline,
 ) -> Call<'a> {
-    Call { method: "POST", path, media_type, body: body.into(), waits_if_busy: false, deadline }
+    Call { method, path, media_type: RAW_BYTES, body: body.into(), waits_if_busy: true, deadline }
+}
+
+/// A request of a publisher, which has its own rule for the status 429.
+pub fn publication<'a>(path: &'a str, body: &'a [u8], deadline: Deadline) -> Call<'a> {
+    Call { waits_if_busy: false, ..raw_call("POST", path, body, deadline) }
+}
+
+/// The path that publishes one event.
+pub fn event_path(topic: &str, after: &[&str]) -> String {
+    let start = format!("events?topic={}", escape(topic));
+    after.iter().fold(start, |path, id| path + "&after=" + &escape(id))
 }
 
 pub fn escape(text: &str) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
-    let one = |byte| if is_plain(byte) { char::from(byte).into() } else { format!("%{byte:02X}") };
-    text.bytes().map(one).collect()
+    let mut escaped = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        match byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
+            true => escaped.push(byte.into()),
+            false => escaped += &format!("%{byte:02X}"),
+        }
+    }
+    escaped
 }
 
 pub fn pause_after(failures: u32) -> Duration {
@@ -84,11 +104,15 @@ impl Http {
         Self { timeout: timeout.max(Duration::from_millis(1)), options, pool: Arc::new(pool) }
     }
 
-    /// Repeats the request until its deadline, while that cannot repeat its effect.
     pub fn request(&self, call: &Call) -> Result<Value> {
+        self.request_as(call, &json_or_text)
+    }
+
+    /// Repeats the request until its deadline, while that cannot repeat its effect.
+    pub fn request_as<T>(&self, call: &Call, decode: Decode<T>) -> Result<T> {
         let (mut has_new_token, mut failures) = (false, 0);
         loop {
-            let (result, mut pause) = (self.once(call), pause_after(failures));
+            let (result, mut pause) = (self.once_as(call, decode), pause_after(failures));
             match &result {
                 Err(Error::Unavailable { was_sent, .. }) if !was_sent || call.method == "GET" => {}
                 Err(Error::Refused(no)) if no.status == 429 && !call.waits_if_busy => {
@@ -113,9 +137,13 @@ impl Http {
         }
     }
 
-    /// It returns each status as `Refused`, also `UNKNOWN_OUTCOME`.
     pub fn once(&self, call: &Call) -> Result<Value> {
-        let result = self.open(call).and_then(|connection| self.finish(call, connection));
+        self.once_as(call, &json_or_text)
+    }
+
+    /// It returns each status as `Refused`, also `UNKNOWN_OUTCOME`.
+    pub fn once_as<T>(&self, call: &Call, decode: Decode<T>) -> Result<T> {
+        let result = self.open(call).and_then(|connection| self.finish(call, connection, decode));
         if let Err(Error::Unavailable { .. } | Error::Refused(Refusal { status: 401, .. })) = result
         {
             self.reset();
@@ -148,7 +176,7 @@ impl Http {
         let retry_after =
             Duration::from_secs(connection.header("retry-after").parse().unwrap_or(0));
         let plain = Refusal { detail: format!("HTTP {status}"), ..Refusal::default() };
-        let problem = self.finish(call, connection).and_then(|it| Ok(serde_json::from_value(it)?));
+        let problem = self.finish(call, connection, &|_, body| Ok(serde_json::from_slice(body)?));
         Err(Error::Refused(Refusal { status, retry_after, ..problem.unwrap_or(plain) }))
     }
 
@@ -172,14 +200,10 @@ impl Http {
         self.pool.lock().sockets.iter().for_each(cut);
     }
 
-    fn finish(&self, call: &Call, mut connection: Connection) -> Result<Value> {
-        let mut content = Vec::new();
-        connection.read_to_end(&mut content).map_err(|error| no_answer(call, &error))?;
-        let answer = match connection.header("content-type").contains("json") {
-            _ if content.is_empty() => Value::Null,
-            true => serde_json::from_slice(&content).map_err(|error| no_answer(call, &error))?,
-            false => String::from_utf8_lossy(&content).into(),
-        };
+    fn finish<T>(&self, call: &Call, mut connection: Connection, decode: Decode<T>) -> Result<T> {
+        let content = connection.read_body().map_err(|error| no_answer(call, &error))?;
+        let answer = decode(connection.header("content-type"), &content)
+            .map_err(|error| no_answer(call, &*error))?;
         let mut pool = self.pool.lock();
         if matches!(&pool.endpoint, Some(current) if Arc::ptr_eq(current, &connection.endpoint))
             && pool.idle.len() < IDLE_CONNECTIONS_MAX
@@ -253,6 +277,14 @@ impl Http {
             })),
         }
     }
+}
+
+fn json_or_text(media_type: &str, body: &[u8]) -> Fallible<Value> {
+    Ok(match media_type.contains("json") {
+        _ if body.is_empty() => Value::Null,
+        true => serde_json::from_slice(body)?,
+        false => String::from_utf8_lossy(body).into(),
+    })
 }
 
 pub fn no_answer(call: &Call, error: &(dyn std::error::Error + 'static)) -> Error {

@@ -2,7 +2,7 @@ use crate::background_log::log_later;
 use crate::error::{unavailable, Error, Refusal, Result};
 use crate::http::{call, escape};
 use crate::part::{Handle, Kind, Part};
-use crate::{deadline::Deadline, Client, Entry};
+use crate::{client::if_present, deadline::Deadline, raw_state, Client, Entry};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use std::collections::BTreeMap;
@@ -77,7 +77,7 @@ impl Client {
     /// Waits until the current copies of the key have this write or a newer one.
     pub(crate) fn await_copies(&self, Entry { key, version, .. }: &Entry, of_caller: Deadline) {
         let (session, deadline) = (self.session(), of_caller.min(Deadline::after(OWN_WRITE_WAIT)));
-        let (path, mut version) = (format!("state/{}", escape(key)), Some(version.clone()));
+        let (path, mut version) = (format!("state/{}?raw=1", escape(key)), Some(version.clone()));
         let parts: Vec<_> =
             session.link.lock().slots.values().filter_map(|it| it.copy.clone()).collect();
         for part in parts {
@@ -89,9 +89,10 @@ impl Client {
                     break;
                 }
                 // Versions have no order, and the copy can skip one that was replaced.
-                version = match session.http.once(&call("GET", &path, Value::Null, deadline)) {
-                    Ok(latest) => latest["version"].as_str().map(String::from),
-                    Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => None,
+                let read = call("GET", &path, Value::Null, deadline);
+                let latest = session.http.once_as(&read, &|_, body| raw_state::entry(body));
+                version = match if_present(latest) {
+                    Ok(entry) => entry.map(|it| it.version),
                     Err(_) => return, // The write has succeeded, so this ends only the wait.
                 };
             }

@@ -24,6 +24,7 @@ mod part;
 mod port_owner;
 mod publisher;
 mod queries;
+mod raw_state;
 mod registration;
 mod saved_list;
 mod session;

@@ -2,11 +2,10 @@ use crate::background_log::{self, log_later};
 use crate::batch::{entries, BatchEntry};
 use crate::deadline::Deadline;
 use crate::error::{unavailable, Error, PublishFailure, Result};
-use crate::http::{pause_after, publication, JSON};
+use crate::http::{event_path, pause_after, publication};
 use crate::monitor::{lock, spawn, Monitor};
 use crate::outbox::{Batch, Outbox};
-use crate::{session::Session, values::base64, Client};
-use serde_json::json;
+use crate::{session::Session, Client};
 use std::sync::{Arc, Mutex, Weak};
 use std::{fmt, mem, ops::Range, time::Duration};
 
@@ -145,7 +144,7 @@ impl Sender {
 
     /// Returns the number of the first event that has no outcome yet.
     fn send(&mut self, batch: Batch) -> u64 {
-        if let Err(error) = self.post("batches", "application/octet-stream", &batch.entries) {
+        if let Err(error) = self.post("batches", &batch.entries) {
             match error.status() {
                 _ if self.is_general(&error) => return self.give_up(batch.numbers, error),
                 Some(400..=499) => return self.send_singly(batch),
@@ -157,8 +156,7 @@ impl Sender {
 
     fn send_singly(&mut self, batch: Batch) -> u64 {
         for (number, entry) in batch.numbers.clone().zip(entries(&batch.entries)) {
-            let body = json!({"topic": entry.topic, "payload_base64": base64(entry.payload)});
-            if let Err(error) = self.post("events", JSON, body.to_string().as_bytes()) {
+            if let Err(error) = self.post(&event_path(entry.topic, &[]), entry.payload) {
                 if self.is_general(&error) {
                     return self.give_up(number..number + 1, error);
                 }
@@ -168,7 +166,7 @@ impl Sender {
         batch.numbers.end
     }
 
-    fn post(&mut self, path: &str, media_type: &str, body: &[u8]) -> Result<()> {
+    fn post(&mut self, path: &str, body: &[u8]) -> Result<()> {
         let (http, busy_until) = (&self.session.http, Deadline::after(BUSY_TIME_MAX));
         let mut failures = 0;
         loop {
@@ -176,7 +174,7 @@ impl Sender {
             if self.session.link.lock().has_waiting_parts {
                 self.session.ready(self.deadline)?; // An earlier subscription must get the events.
             }
-            match http.request(&publication(path, media_type, body, self.deadline)) {
+            match http.request(&publication(path, body, self.deadline)) {
                 Err(Error::Refused(no))
                     if no.status == 429 && no.retry_after < busy_until.left() =>
                 {
