@@ -440,6 +440,21 @@ class LibraryTest < Minitest::Test
     assert_raises(ArgumentError) { Grapevine::Client.new(state: 'none', token: "a\nb") }
   end
 
+  def test_a_topic_is_sent_as_utf8
+    events = @client.subscribe('é')
+    [:é, 'é'.b, 'é'.encode('ISO-8859-1')].each do |topic|
+      assert_equal @client.publish(topic), events.pop.id
+    end
+    ["\xFF", { id: 7 }].each { |topic| assert_raises(ArgumentError) { @client.publish(topic) } }
+  end
+
+  def test_a_raw_value_must_have_its_stated_size
+    raw = Grapevine.const_get(:RawState)
+    head = '{"type": "value", "value_bytes": 2}'
+    assert_equal "a\n", raw.parse("#{head}\na\n".b)['value']
+    ['', "\na", "\nabc"].each { |rest| assert_raises(IOError) { raw.parse((head + rest).b) } }
+  end
+
   def test_inspect_shows_no_token
     refute_includes Grapevine::Client.new(state: 'none', token: 'gv_secret').inspect, 'gv_secret'
   end

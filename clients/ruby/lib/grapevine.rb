@@ -11,7 +11,7 @@ require 'uri'
 
 %w[values support log hooks discovery port_owner connection http session stream parts registration
    balancer saved_list lookup followed_keys batch item_parser outbox sender publisher
-   loss_log client].each do |file|
+   loss_log raw_state client].each do |file|
   require_relative "grapevine/#{file}"
 end
 
@@ -19,5 +19,5 @@ end
 module Grapevine
   private_constant :Support, :Hooks, :PrivateSocket, :Discovery, :Connection, :Http, :Session
   private_constant :PortOwner, :Stream, :Link, :Balancer, :SavedList, :SharedList
-  private_constant :Batch, :ItemParser, :Outbox, :Sender, :Log, :LossLog
+  private_constant :Batch, :ItemParser, :Outbox, :Sender, :Log, :LossLog, :RawState
 end

@@ -36,8 +36,8 @@ module Grapevine
     def publish(topic, payload = '', after: [])
       deadline = @http.deadline
       @session.ready(deadline) if @session.waiting_parts? # An earlier subscription must get it.
-      body = { topic:, payload_base64: Support.base64(payload), after: Array(after) }
-      @http.request('POST', 'events', body, deadline:)['id']
+      path = Support.event_path(Support.topic(topic), Array(after))
+      @http.request('POST', path, Http::Binary.new(Support.bytes(payload)), deadline:)['id']
     end
 
     # Returns a Publisher, which is much faster for many events. With a block it yields and closes
@@ -105,7 +105,7 @@ module Grapevine
 
     def get(key)
       deadline = @http.deadline
-      if_present { whole(on_key(:get, 'state', key), deadline) }
+      if_present { whole(read(key_path(key), deadline), deadline) }
     end
 
     # Returns FollowedKeys with the present keys that begin with the prefix. With a block it yields
@@ -118,8 +118,11 @@ module Grapevine
     # followed keys of this client have the value.
     def put(key, value, ttl: nil)
       deadline = @http.deadline
-      body = { value_base64: Support.base64(value), ttl_ms: ttl && Support.milliseconds(ttl) }
-      change(key, body).tap { |entry| wait_for_copies(entry, deadline) }
+      bytes = Support.bytes(value)
+      lifetime = "&ttl_ms=#{Support.milliseconds(ttl)}" if ttl
+      path = "state/#{Support.escape(key)}?with_value=0#{lifetime}"
+      data = @http.request('PUT', path, Http::Binary.new(bytes), deadline:)
+      Entry.new(data, value: bytes).tap { |entry| wait_for_copies(entry, deadline) }
     end
 
     # Changes a counter.
@@ -138,7 +141,7 @@ module Grapevine
       deadline = @http.deadline
       while after
         query = "limit=1000&prefix=#{Support.escape(prefix)}&after=#{Support.escape(after)}"
-        page = @http.request('GET', "state?#{query}", deadline:)
+        page = read("state?raw=1&#{query}", deadline)
         found = page['entries'].filter_map { |data| if_present { whole(data, deadline) } }
         left = Support.left(deadline)
         found.each(&block)
@@ -152,7 +155,9 @@ module Grapevine
     private
 
     def on_key(verb, map, key, body = nil) = request(verb, "#{map}/#{Support.escape(key)}", body)
-    def change(key, body) = Entry.read(on_key(:put, 'state', key, body.compact))
+    def change(key, body) = Entry.read(on_key(:put, 'state', key, body))
+    def key_path(key) = "state/#{Support.escape(key)}?raw=1"
+    def read(path, deadline) = @http.request('GET', path, deadline:) { RawState.parse(_1) }
 
     def wait_for_copies(entry, deadline)
       deadline = [deadline, Support.deadline(FollowedKeys::OWN_WRITE_SECONDS_MAX)].min
@@ -160,8 +165,9 @@ module Grapevine
       @session.followed_keys.each do |copy|
         until copy.wait_for_version(entry.key, version) || Support.now >= deadline
           # Versions have no order, and the copy may have skipped this one.
-          path = "state/#{Support.escape(entry.key)}"
-          version = if_present { @http.once('GET', path, deadline:)['version'] }
+          version = if_present do
+            @http.once('GET', key_path(entry.key), deadline:) { RawState.parse(_1)['version'] }
+          end
         end
         break if Support.now >= deadline
       end
@@ -171,16 +177,16 @@ module Grapevine
 
     # Reads the further pages of a set, which can be deleted or replaced meanwhile.
     def whole(page, deadline)
-      return Entry.read(page) if page['element_count'].to_i <= page['elements'].to_a.size
+      return Entry.new(page) if page['element_count'].to_i <= page['elements'].to_a.size
 
-      path = "state/#{Support.escape(page['key'])}?elements_after="
+      path = "#{key_path(page['key'])}&elements_after="
       all = []
       while page['elements']&.any?
         all.concat(page['elements'])
-        page = @http.request('GET', path + Support.escape(all.last), deadline:)
+        page = read(path + Support.escape(all.last), deadline)
       end
       page.update('elements' => all, 'element_count' => all.size) if page['type'] == 'set'
-      Entry.read(page)
+      Entry.new(page)
     end
 
     def if_present

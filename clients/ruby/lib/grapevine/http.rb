@@ -40,12 +40,13 @@ module Grapevine
     def deadline = Support.deadline(timeout)
     def identity = @discovery.identity
 
-    # Repeats the request until the deadline, while that cannot repeat its effect.
-    def request(method, path, body = nil, deadline: self.deadline, waits_if_busy: true)
+    # Repeats the request until the deadline, while that cannot repeat its effect. A block turns
+    # the bytes of a good answer into the result, in the place of JSON.
+    def request(method, path, body = nil, deadline: self.deadline, waits_if_busy: true, &decode)
       has_new_token = false
       (0..).each do |failures|
         attempt = Attempt.new
-        return once(method, path, body, deadline:, attempt:)
+        return once(method, path, body, deadline:, attempt:, &decode)
       rescue Unavailable, Refused => e
         raise if attempt.has_begun && !e.equal?(attempt.error)
 
@@ -66,7 +67,9 @@ module Grapevine
 
     # It raises each status as Refused, also UNKNOWN_OUTCOME.
     def once(method, path, body = nil, **options)
-      exchange(method, path, body, **options) { |connection| content_of(connection) }
+      exchange(method, path, body, **options) do |connection|
+        block_given? ? yield(bytes_of(connection)) : content_of(connection)
+      end
     end
 
     # Yields the connection after the head of a good answer. The block must read the body.
@@ -162,9 +165,14 @@ module Grapevine
       end
     end
 
+    def bytes_of(connection)
+      content = nil
+      connection.read_body { |bytes| content = content ? content << bytes : bytes }
+      content || String.new
+    end
+
     def content_of(connection)
-      content = String.new
-      connection.read_body { |bytes| content << bytes }
+      content = bytes_of(connection)
       return if content.empty?
 
       is_json = connection.headers['content-type']&.match?(%r{[/+]json})

@@ -28,7 +28,7 @@ module Grapevine
     def deliver_singly(first, entries)
       entries.each.with_index(first) do |entry, number|
         topic, payload = Batch.split(entry)
-        error = post('events', { topic:, payload_base64: Support.base64(payload) })
+        error = post(Support.event_path(topic), Http::Binary.new(payload))
         general = error && report(number, number, error)
         return general if general
       end

@@ -15,14 +15,32 @@ module Grapevine
     def left(deadline) = [deadline - now, 0].max
     def milliseconds(seconds) = (seconds * 1000).ceil
     def pause_after(failures) = failures > 4 ? 0.5 : 0.02 * (2**failures)
-    def escape(text) = URI.encode_www_form_component(text.to_s.b).gsub('+', '%20')
+    def escape(text) = text.to_s.b.gsub(/[^\w.*-]/n) { |byte| format('%%%02X', byte.ord) }
     def text(bytes) = bytes.dup.force_encoding(Encoding::UTF_8).scrub
     def bytes_at(data, key) = data["#{key}_base64"]&.unpack1('m') || data[key]&.b
 
-    def base64(bytes)
-      return [bytes].pack('m0') if bytes.respond_to?(:to_str)
+    def base64(value) = [bytes(value)].pack('m0')
 
-      raise TypeError, "got a value of the class #{bytes.class}; pass a String, such as its to_json"
+    def bytes(value)
+      return value.to_str.b if value.respond_to?(:to_str)
+
+      raise TypeError, "got a value of the class #{value.class}; pass a String, such as its to_json"
+    end
+
+    # The path that publishes one event.
+    def event_path(topic, after = [])
+      after.inject("events?topic=#{escape(topic)}") { |path, id| "#{path}&after=#{escape(id)}" }
+    end
+
+    # A name in UTF-8. A collection is refused, because it is likely a payload in the wrong place.
+    def topic(name)
+      raise ArgumentError, 'the topic must be a String or a Symbol' if name.is_a?(Enumerable)
+
+      text = name.to_s.dup
+      text.encoding == Encoding::BINARY ? text.force_encoding('UTF-8') : text.encode!('UTF-8')
+      text.valid_encoding? ? text : raise(EncodingError)
+    rescue EncodingError
+      raise ArgumentError, 'the topic is not valid text; give it as UTF-8'
     end
 
     # Without it, a subscription to a list that happens to be empty would get all events.
