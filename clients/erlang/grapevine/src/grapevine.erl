@@ -120,8 +120,19 @@ publish(Client, Topic, Payload) -> publish(Client, Topic, Payload, []).
 %% @doc Subscribers get it after the events with these ids. Waits while a member cannot keep up.
 -spec publish(client(), binary(), iodata(), After :: [binary()]) -> result(Id :: binary()).
 publish(Client, Topic, Payload, After) ->
-    Body = #{topic => Topic, payload_base64 => to_base64(Payload), 'after' => After},
-    map(post_events(Client, request, <<"events">>, Body), fun(#{<<"id">> := Id}) -> Id end).
+    case is_list(After) andalso lists:all(fun is_text/1, [Topic | After]) of
+        true ->
+            Path = grapevine_values:event_path(to_binary(Topic), lists:map(fun to_binary/1, After)),
+            Answer = post_events(Client, request, Path, {binary, iolist_to_binary(Payload)}),
+            map(Answer, fun(#{<<"id">> := Id}) -> Id end);
+        false -> {error, invalid("the topic and each id must be a binary in UTF-8", [])}
+    end.
+
+is_text(Term) ->
+    is_atom(Term) orelse (is_binary(Term) andalso unicode:characters_to_binary(Term) =:= Term).
+
+to_binary(Atom) when is_atom(Atom) -> atom_to_binary(Atom);
+to_binary(Binary) -> Binary.
 
 %% @doc Starts a `grapevine_publisher', which is much faster for many events.
 -spec publisher(client()) -> result(pid()).
@@ -132,11 +143,9 @@ publisher(Client) ->
 %% A `publication' is the request of a publisher, which has its own rule for the status 429.
 post_events(Client, Kind, Path, Body) ->
     Begun = now_ms(),
-    Send = fun(Content) -> repeat(Client, {Kind, {<<"POST">>, Path, Content, 0}}, Begun) end,
     % An earlier subscription must get these events.
     case repeat(Client, parts_ready, Begun) of
-        ok when is_map(Body) -> unknown_outcome(then(encode(Body), Send));
-        ok -> unknown_outcome(Send(Body));
+        ok -> unknown_outcome(repeat(Client, {Kind, {<<"POST">>, Path, Body, 0}}, Begun));
         Error -> Error
     end.
 
@@ -349,13 +358,15 @@ delete_record(Client, Key) -> deleted(request(Client, delete, ["record/", escape
 -spec get(client(), binary()) -> result(entry()).
 get(Client, Key) ->
     Begun = now_ms(),
-    then(read_key(Client, escape(Key), Begun), fun(First) -> whole(Client, First, Begun) end).
+    then(read_key(Client, Key, [], Begun), fun(First) -> whole(Client, First, Begun) end).
 
-read_key(Client, Target, Begun) ->
-    case request(Client, get, ["state/", Target], null, 0, Begun) of
+read_key(Client, Key, Query, Begun) ->
+    case exchange(Client, <<"GET">>, [key_path(Key), Query], <<>>, 0, Begun) of
         {error, {refused, #{status := 404, field := <<"key">>}}} -> {error, not_found};
-        Result -> map(Result, fun grapevine_values:entry/1)
+        Result -> then(Result, fun grapevine_values:raw_entry/1)
     end.
+
+key_path(Key) -> <<"state/", (escape(Key))/binary, "?raw=1">>.
 
 %% Reads the further pages of a set, which can be deleted or replaced meanwhile.
 whole(Client, #{elements := Some, element_count := All} = First, Begun) when length(Some) < All ->
@@ -363,7 +374,7 @@ whole(Client, #{elements := Some, element_count := All} = First, Begun) when len
 whole(_, Entry, _) -> {ok, Entry}.
 
 pages(Client, #{key := Key, elements := [_ | _] = Page}, Pages, Begun) ->
-    Next = read_key(Client, [escape(Key), "?elements_after=", escape(lists:last(Page))], Begun),
+    Next = read_key(Client, Key, ["&elements_after=", escape(lists:last(Page))], Begun),
     then(Next, fun(Entry) -> pages(Client, Entry, [Page | Pages], Begun) end);
 pages(_, #{elements := []} = Last, Pages, _) ->
     All = lists:append(lists:reverse(Pages)),
@@ -375,9 +386,17 @@ put(Client, Key, Value) -> put(Client, Key, Value, #{}).
 
 %% @doc Waits up to a second until the followed keys of this client have the value.
 -spec put(client(), binary(), iodata(), #{ttl_ms => pos_integer()}) -> result(entry()).
-put(Client, Key, Value, Options) ->
+put(Client, Key, Value, #{ttl_ms := Ttl} = Options) when is_integer(Ttl), map_size(Options) =:= 1 ->
+    put_value(Client, Key, iolist_to_binary(Value), ["&ttl_ms=", integer_to_binary(Ttl)]);
+put(Client, Key, Value, Options) when Options =:= #{} ->
+    put_value(Client, Key, iolist_to_binary(Value), []);
+put(_, _, _, _) -> {error, invalid("the only option is ttl_ms, which is an integer", [])}.
+
+put_value(Client, Key, Value, Query) ->
     Begun = now_ms(),
-    map(on_key(Client, put, Key, Options#{value_base64 => to_base64(Value)}), fun(Entry) ->
+    Path = ["state/", escape(Key), "?with_value=0", Query],
+    map(exchange(Client, <<"PUT">>, Path, {binary, Value}, 0, Begun), fun(Json) ->
+        Entry = (grapevine_values:entry(Json))#{value := Value},
         case grapevine_client:call(Client, {copies_of, Key}) of
             {ok, [_ | _] = Copies} ->
                 Deadline = now_ms() + min(?OWN_WRITE_MS_MAX, time_left(Client, Begun)),
@@ -392,10 +411,13 @@ wait_for_copies([{Client, _, _} = Copy | Others] = Copies, Key, Version, Deadlin
     Wait = {wait, {version, Key, Version}, min(?OWN_WRITE_CHECK_MS, grapevine_time:left(Deadline))},
     IsBehind = grapevine_keys:is_current(Copy) andalso call_part(Copy, Wait) =:= {error, timeout},
     % Versions have no order, and the copy may have skipped this one.
-    Read = {request, {<<"GET">>, <<"state/", (escape(Key))/binary>>, <<>>, {until, Deadline}}},
-    case IsBehind andalso now_ms() < Deadline andalso grapevine_client:call(Client, Read) of
+    Read = {request, {<<"GET">>, key_path(Key), <<>>, {until, Deadline}}},
+    Latest =
+        IsBehind andalso now_ms() < Deadline andalso
+            then(grapevine_client:call(Client, Read), fun grapevine_values:raw_entry/1),
+    case Latest of
         false -> wait_for_copies(Others, Key, Version, Deadline);
-        {ok, #{<<"version">> := Present}} -> wait_for_copies(Copies, Key, Present, Deadline);
+        {ok, #{version := Present}} -> wait_for_copies(Copies, Key, Present, Deadline);
         {error, {refused, #{status := 404, field := <<"key">>}}} ->
             wait_for_copies(Copies, Key, absent, Deadline);
         % The write has succeeded, so a failed read ends only this wait.
@@ -420,8 +442,8 @@ entries(Client, Prefix) -> entries(Client, Prefix, <<>>, [], now_ms()).
 
 entries(Client, _, null, Pages, Begun) ->
     Add = fun
-        (Json, {ok, Later}) ->
-            case whole(Client, grapevine_values:entry(Json), Begun) of
+        (First, {ok, Later}) ->
+            case whole(Client, First, Begun) of
                 {error, not_found} -> {ok, Later};
                 Result -> map(Result, fun(Entry) -> [Entry | Later] end)
             end;
@@ -429,9 +451,9 @@ entries(Client, _, null, Pages, Begun) ->
     end,
     lists:foldr(Add, {ok, []}, lists:append(lists:reverse(Pages)));
 entries(Client, Prefix, After, Pages, Begun) ->
-    Path = ["state?limit=1000&prefix=", escape(Prefix), "&after=", escape(After)],
-    Answer = request(Client, get, Path, null, 0, Begun),
-    then(Answer, fun(#{<<"entries">> := Page, <<"next">> := Next}) ->
+    Path = ["state?raw=1&limit=1000&prefix=", escape(Prefix), "&after=", escape(After)],
+    Answer = exchange(Client, <<"GET">>, Path, <<>>, 0, Begun),
+    then(then(Answer, fun grapevine_values:raw_page/1), fun({Page, Next}) ->
         entries(Client, Prefix, Next, [Page | Pages], Begun)
     end).
 
@@ -505,9 +527,11 @@ request(Client, Method, Path, Body, Extra, Begun) when ?IS_COUNT(Extra) ->
     case re:run([Verb, $\s, Target], "^[A-Z]+ [!-~]+\\z") of
         nomatch -> {error, invalid("the method must be a word, and the path percent-encoded", [])};
         {match, _} ->
-            Send = fun(Text) -> repeat(Client, {request, {Verb, Target, Text, Extra}}, Begun) end,
-            unknown_outcome(then(encode(Body), Send))
+            then(encode(Body), fun(Text) -> exchange(Client, Verb, Target, Text, Extra, Begun) end)
     end.
+
+exchange(Client, Verb, Path, Body, Extra, Begun) ->
+    unknown_outcome(repeat(Client, {request, {Verb, iolist_to_binary(Path), Body, Extra}}, Begun)).
 
 %% With 504 the daemon does not know whether it has made the change. That is no refusal.
 unknown_outcome({error, {refused, #{status := 504}} = Error}) ->

@@ -11,7 +11,7 @@
 -import(grapevine_time, [now_ms/0]).
 
 %% Repeats a request as usual, but not after 429.
--type post() :: fun((Path :: binary(), {binary, binary()} | map()) -> grapevine:result(term())).
+-type post() :: fun((Path :: binary(), {binary, binary()}) -> grapevine:result(term())).
 
 % The daemon waits 30 seconds for a slow member.
 -define(BUSY_MS_MAX, 60000).
@@ -45,8 +45,8 @@ finish({failed, {refused, #{status := Status}}}, First, _, Entries, Sender) when
 finish(Outcome, First, Last, _, Sender) -> report(Outcome, First, Last, Sender).
 
 singly([{Topic, Payload} | Rest], {sent, Number}, Sender) ->
-    Body = #{topic => Topic, payload_base64 => base64:encode(Payload)},
-    singly(Rest, report(post(<<"events">>, Body, Sender), Number, Number, Sender), Sender);
+    Outcome = post(grapevine_values:event_path(Topic, []), {binary, Payload}, Sender),
+    singly(Rest, report(Outcome, Number, Number, Sender), Sender);
 singly(_, End, _) -> End.
 
 report(ok, _, Last, _) -> {sent, Last + 1};

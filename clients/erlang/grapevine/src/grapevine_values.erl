@@ -3,7 +3,7 @@
 -module(grapevine_values).
 
 -export([item/1, member/1, entry/1, record/1, query_result/1, drain_result/1, refusal/3]).
--export([invalid/2, unavailable/2, escape/1]).
+-export([raw_entry/1, raw_page/1, invalid/2, unavailable/2, escape/1, event_path/2]).
 
 -type object() :: #{binary() => term()}.
 
@@ -66,6 +66,33 @@ entry(Json) ->
     Entry = read([key, type, version, count, elements, element_count], Json),
     Entry#{value => bytes(<<"value">>, Json)}.
 
+%% Reads a response with `raw=1': a line of JSON, then the bytes of its values.
+-spec raw_entry(term()) -> grapevine:result(grapevine:entry()).
+raw_entry(Body) -> read_raw(Body, fun(Json, Bytes) -> hd(raw_entries([Json], Bytes)) end).
+
+-spec raw_page(term()) -> grapevine:result({[grapevine:entry()], Next :: binary() | null}).
+raw_page(Body) ->
+    read_raw(Body, fun(#{<<"entries">> := All, <<"next">> := Next}, Bytes) ->
+        {raw_entries(All, Bytes), Next}
+    end).
+
+read_raw(Body, Read) ->
+    try
+        [Line, Bytes] = binary:split(Body, <<"\n">>),
+        {ok, Read(grapevine_json:decode(Line), Bytes)}
+    catch
+        error:_ ->
+            Message = <<"the daemon has sent malformed raw values; check its URL">>,
+            {error, {unavailable, #{message => Message, was_sent => true}}}
+    end.
+
+raw_entries([#{<<"type">> := <<"value">>} = Json | Others], Bytes) ->
+    {Value, Rest} = split_binary(Bytes, map_get(<<"value_bytes">>, Json)),
+    % Without the copy, an entry that is kept would keep the whole page in memory.
+    [(entry(Json))#{value := binary:copy(Value)} | raw_entries(Others, Rest)];
+raw_entries([Json | Others], Bytes) -> [entry(Json) | raw_entries(Others, Bytes)];
+raw_entries([], <<>>) -> [].
+
 -spec record([object()]) -> #{binary() => binary() | undefined}.
 record(Items) -> maps:from_list([{map_get(<<"key">>, I), bytes(<<"value">>, I)} || I <- Items]).
 
@@ -119,6 +146,11 @@ unavailable(Format, Values) ->
     {unavailable, #{message => format(Format, Values), was_sent => false}}.
 
 format(Format, Values) -> unicode:characters_to_binary(io_lib:format(Format, Values)).
+
+%% The path that publishes one event.
+-spec event_path(Topic :: binary(), After :: [binary()]) -> binary().
+event_path(Topic, After) ->
+    iolist_to_binary(["events?topic=", escape(Topic), [["&after=", escape(Id)] || Id <- After]]).
 
 %% For a segment of a path, or a value of a query.
 -spec escape(binary()) -> binary().

@@ -16,6 +16,12 @@ json_test() ->
     Wrong = [<<>>, <<"[1,]">>, <<"{\"a\":1,}">>, <<"1 2">>, <<"\"a">>, <<"\"\\ud83d\"">>],
     [?assertError(_, grapevine_json:decode(Each)) || Each <- Wrong].
 
+a_raw_value_must_have_its_stated_size_test() ->
+    Head = <<"{\"type\": \"value\", \"value_bytes\": 2}">>,
+    Read = fun(Rest) -> grapevine_values:raw_entry(iolist_to_binary([Head, Rest])) end,
+    ?assertMatch({ok, #{value := <<"a\n">>}}, Read("\na\n")),
+    [?assertMatch({error, {unavailable, _}}, Read(Rest)) || Rest <- ["", "\na", "\nabc"]].
+
 an_outbox_is_bounded_test() ->
     Fill = fun Fill(Entry, Outbox) ->
         case grapevine_outbox:add(Entry, Outbox) of
@@ -191,6 +197,7 @@ wrong_arguments_do_not_end_the_client(Options) ->
         grapevine:start_link(Options#{token => <<"x\n">>}),
         grapevine:start_link(Options#{timeout => 0}),
         grapevine:publish(Client, <<255>>, <<>>),
+        grapevine:put(Client, <<"k">>, <<>>, #{ttl => 1}),
         grapevine:request(Client, get, "members HTTP/1.1\r\n"),
         grapevine:subscribe(Client, #{topics => [{a}]}),
         grapevine:subscribe(Client, #{active => true}),
