@@ -22,6 +22,9 @@ Clock::time_point end_of_restart_wait(Clock::time_point begun) {
 
 struct LookupPart : Part {
     std::map<std::string, Instance> available;  // By HOST_ID/ID; also those that this host avoids.
+    /// The part of the scores of `owner` that does not depend on the key: one seed for each unit of
+    /// weight. The first `owner` after a change makes them.
+    std::vector<std::pair<std::uint64_t, const Instance*>> seeds;
     Balancer balancer;
     std::uint64_t version = 0;
     std::optional<std::pair<std::uint64_t, std::uint64_t>> reported_outage;
@@ -93,6 +96,7 @@ struct LookupPart : Part {
         lock.lock();
     }
     void apply(Json item) {
+        seeds.clear();
         if (item["is_whole"].flag()) available.clear();
         for (const std::string& key : item["removed"].texts()) available.erase(key);
         for (const Json each : item["changed"].list()) {
@@ -275,14 +279,18 @@ std::optional<Instance> Lookup::nearest() const {
 std::optional<Instance> Lookup::owner(const std::string& key) const {
     auto& part = *use<LookupShare>(resource_).part;
     const Lock lock = part.use_list();
+    if (part.seeds.empty()) {
+        for (const auto& [name, each] : part.available) {
+            for (std::uint64_t own = hash_of(name), n = 0; std::cmp_less(n, each.weight); ++n)
+                part.seeds.emplace_back(scatter(own + n), &each);
+        }
+    }
     const Instance* owner = nullptr;
     std::uint64_t wanted = hash_of(key), best = 0;
-    for (const auto& [name, each] : part.available) {
-        for (std::uint64_t own = hash_of(name), n = 0; std::cmp_less(n, each.weight); ++n) {
-            const std::uint64_t score = scatter(wanted ^ scatter(own + n));
-            if (score >= best) owner = &each;
-            best = std::max(best, score);
-        }
+    for (const auto& [seed, instance] : part.seeds) {
+        const std::uint64_t score = scatter(wanted ^ seed);
+        if (score >= best) owner = instance;
+        best = std::max(best, score);
     }
     return owner ? std::optional(*owner) : std::nullopt;
 }

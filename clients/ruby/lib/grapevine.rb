@@ -10,7 +10,7 @@ require 'socket'
 require 'uri'
 
 %w[values support log hooks discovery port_owner connection http session stream parts registration
-   balancer saved_list lookup followed_keys batch item_parser outbox sender publisher
+   balancer owners saved_list lookup followed_keys batch item_parser outbox sender publisher
    loss_log raw_state client].each do |file|
   require_relative "grapevine/#{file}"
 end
@@ -18,6 +18,6 @@ end
 # The client of the Grapevine gossip daemon. Begin with Client.open. All times are seconds.
 module Grapevine
   private_constant :Support, :Hooks, :PrivateSocket, :Discovery, :Connection, :Http, :Session
-  private_constant :PortOwner, :Stream, :Link, :Balancer, :SavedList, :SharedList
+  private_constant :PortOwner, :Stream, :Link, :Balancer, :Owners, :SavedList, :SharedList
   private_constant :Batch, :ItemParser, :Outbox, :Sender, :Log, :LossLog, :RawState
 end

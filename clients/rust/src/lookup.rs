@@ -30,6 +30,9 @@ pub struct Lookup {
 pub struct Instances {
     wanted: Value,
     available: BTreeMap<String, Arc<Instance>>, // By HOST_ID/ID.
+    /// The part of the scores of `owner` that does not depend on the key: one seed for each unit of
+    /// weight. The first `owner` after a change makes them.
+    seeds: Option<Vec<(u64, Arc<Instance>)>>,
     balancer: Balancer,
     version: u64,
     reported_outage: Option<(u64, u64)>,
@@ -87,6 +90,7 @@ impl Instances {
         Self {
             wanted,
             available,
+            seeds: None,
             balancer,
             version: 0,
             reported_outage: None,
@@ -107,7 +111,7 @@ impl Instances {
         self.available.extend(changed.into_iter().map(keyed));
         self.balancer
             .update(self.available.values().filter(|it| !it.is_avoided).cloned().collect());
-        (self.version, self.load_at) = (self.version + 1, None);
+        (self.version, self.load_at, self.seeds) = (self.version + 1, None, None);
         Ok(())
     }
 }
@@ -238,11 +242,10 @@ impl Lookup {
 
     /// Picks the same as `grapevine owners KEY --service NAME`, in every language.
     pub fn owner(&self, key: &str) -> Option<Arc<Instance>> {
-        let (part, wanted) = (self.use_list().0, hash(key));
-        let best = part.kind.available.iter().max_by_key(|(name, instance)| {
-            let own = hash(name);
-            (0..instance.weight).map(|draw| scatter(wanted ^ scatter(own.wrapping_add(draw)))).max()
-        });
+        let (mut part, wanted) = (self.use_list().0, hash(key));
+        let Instances { available, seeds, .. } = &mut part.kind;
+        let seeds = seeds.get_or_insert_with(|| available.iter().flat_map(seeds_of).collect());
+        let best = seeds.iter().max_by_key(|(seed, _)| scatter(wanted ^ seed));
         best.map(|(_, instance)| instance.clone())
     }
 
@@ -388,6 +391,13 @@ impl Drop for Lookup {
             self.handle.client.session().link.lock().unshare(self.handle.name);
         }
     }
+}
+
+fn seeds_of<'a>(
+    (name, instance): (&String, &'a Arc<Instance>),
+) -> impl Iterator<Item = (u64, Arc<Instance>)> + 'a {
+    let own = hash(name);
+    (0..instance.weight).map(move |draw| (scatter(own.wrapping_add(draw)), instance.clone()))
 }
 
 /// One step of splitmix64.

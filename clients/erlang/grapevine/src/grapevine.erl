@@ -307,7 +307,12 @@ wait(Lookup, Count, Timeout) when ?IS_COUNT(Count), ?IS_TIMEOUT(Timeout) ->
     call_part(Lookup, {wait, {count, Count}, Timeout}).
 
 -spec instances(part()) -> result([instance()]).
-instances(Lookup) -> instances(chosen, Lookup).
+instances(Lookup) ->
+    Read = fun(List) -> grapevine_list:instances(chosen, List) end,
+    case then(grapevine_list:use(Lookup), Read) of
+        changed -> instances(Lookup);
+        Result -> Result
+    end.
 
 %% @doc Picks by weight.
 -spec random(part()) -> result(instance()).
@@ -319,17 +324,10 @@ nearest(Lookup) -> pick(instances(Lookup), fun grapevine_pick:nearest/1).
 
 %% @doc The same as `grapevine owners KEY --service NAME', in every language.
 -spec owner(part(), binary()) -> result(instance()).
-owner(Lookup, Key) ->
-    pick(instances(available, Lookup), fun(All) -> grapevine_pick:owner(Key, All) end).
+owner(Lookup, Key) -> grapevine_list:owner(Lookup, Key).
 
 pick({ok, []}, _) -> {error, no_instance};
 pick(Result, Fun) -> map(Result, Fun).
-
-instances(Which, Lookup) ->
-    case then(grapevine_list:use(Lookup), fun(List) -> grapevine_list:instances(Which, List) end) of
-        changed -> instances(Which, Lookup);
-        Result -> Result
-    end.
 
 %% Members, records and the shared map
 

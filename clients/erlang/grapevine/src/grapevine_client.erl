@@ -83,6 +83,13 @@ handle_call(Request, From, State) -> {noreply, run_jobs(call(Request, From, Stat
 handle_cast({touch, Name}, #state{parts = Parts} = State) ->
     _ = [grapevine_saved:touch(Saved) || #{Name := #{saved := Saved}} <- [Parts]],
     {noreply, State};
+handle_cast({seeds, Name, Version, Seeds}, State) ->
+    Keep = fun
+        (#{list := List, error := none} = Source) ->
+            Source#{list := grapevine_list:keep_seeds(Version, Seeds, List)};
+        (Ended) -> Ended
+    end,
+    {noreply, update(Name, Keep, State)};
 handle_cast(_, State) -> {noreply, State}.
 
 -spec handle_info(term(), state()) -> {noreply, state()}.

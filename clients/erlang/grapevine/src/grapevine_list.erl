@@ -6,8 +6,9 @@
 %% `{{ListName, Key}, Instance}'. So a pick copies only the instance that it returns.
 -module(grapevine_list).
 
--export([new/4, take/3, delete/1, new_stream/1, ended_stream/0, heard/1, end_stream/1]).
--export([read/1, use/1, is_stale/1, instances/2, instance/2]).
+-export([new/4, take/3, keep_seeds/3, delete/1]).
+-export([new_stream/1, ended_stream/0, heard/1, end_stream/1]).
+-export([read/1, use/1, is_stale/1, instances/2, instance/2, owner/2]).
 -export_type([list_row/0, stream/0, choice/0]).
 
 -include_lib("kernel/include/logger.hrl").
@@ -28,7 +29,7 @@ new(Table, Name, Service, Timeout) ->
     List = #{
         table => Table, name => Name, service => Service, timeout => Timeout, stream => none,
         choices => [], available => [], spent => atomics:new(1, []), warned_of => past_time(),
-        touch_at => past_time()
+        touch_at => past_time(), version => 0, seeds => none
     },
     ets:insert(Table, {Name, List}),
     List.
@@ -42,10 +43,21 @@ take(#{changed := Changed, removed := Removed, is_whole := IsWhole}, Stream, Lis
     Before = maps:from_list([{Key, Choice} || #{key := Key} = Choice <- OldChoices]),
     Chosen = [choice(Key, Weight, Before) || {Key, #{weight := Weight}, false} <- News],
     Choices = lists:sort(Chosen ++ maps:values(maps:with(Kept, Before))),
-    Next = List#{stream := Stream, choices := Choices, available := Kept ++ Keys},
+    Next = List#{
+        stream := Stream, choices := Choices, available := Kept ++ Keys,
+        version := map_get(version, List) + 1, seeds := none
+    },
     ets:insert(Table, [{Name, Next} | [{{Name, Key}, Each} || {Key, Each, _} <- News]]),
     [ets:delete(Table, {Name, Key}) || Key <- Old -- (Kept ++ Keys)],
     Next.
+
+%% Takes the seeds that a caller of `owner/2' has made, unless the list has changed since.
+-spec keep_seeds(Version :: integer(), binary(), list_row()) -> list_row().
+keep_seeds(Version, Seeds, #{version := Version, table := Table, name := Name} = List) ->
+    Next = List#{seeds := Seeds},
+    ets:insert(Table, {Name, Next}),
+    Next;
+keep_seeds(_, _, List) -> List.
 
 choice(Key, Weight, Before) ->
     case Before of
@@ -124,6 +136,30 @@ is_stale(List) -> is_stale(List, grapevine_time:now_ms()).
 is_stale(#{stream := none}, _) -> true;
 is_stale(#{stream := {Values, StaleAfter}}, Now) ->
     atomics:get(Values, ?HAS_ENDED) =:= 1 orelse Now - atomics:get(Values, ?HEARD_AT) > StaleAfter.
+
+-spec owner(grapevine:part(), binary()) -> grapevine:result(grapevine:instance()).
+owner({Client, _, _} = Lookup, Key) ->
+    case use(Lookup) of
+        {ok, List} ->
+            case owner(Client, Key, List) of
+                changed -> owner(Lookup, Key);
+                Result -> Result
+            end;
+        Error -> Error
+    end.
+
+owner(_, _, #{available := []}) -> {error, no_instance};
+owner(Client, Key, #{seeds := none, name := Name, version := Version} = List) ->
+    % The caller makes the seeds, because large weights would hold up the client's process.
+    case instances(available, List) of
+        {ok, All} ->
+            Seeds = grapevine_pick:seeds(All),
+            gen_server:cast(Client, {seeds, Name, Version, Seeds}),
+            owner(Client, Key, List#{seeds := Seeds});
+        changed -> changed
+    end;
+owner(_, Key, #{seeds := Seeds, available := Keys} = List) ->
+    instance(lists:nth(grapevine_pick:owner(Key, Seeds), Keys), List).
 
 %% This and `instance/2' fail if an instance has left since the list was read.
 -spec instances(chosen | available, list_row()) -> {ok, [grapevine:instance()]} | changed.

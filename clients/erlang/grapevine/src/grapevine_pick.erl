@@ -2,7 +2,7 @@
 %% Picks one of a list of instances that is not empty.
 -module(grapevine_pick).
 
--export([random/1, nearest/1, owner/2, key/1]).
+-export([random/1, nearest/1, seeds/1, owner/2, key/1]).
 
 -type instances() :: [grapevine:instance(), ...].
 
@@ -21,18 +21,30 @@ nearest(Instances) ->
     Least = lists:min([Rtt || #{rtt_us := Rtt} <- Instances]),
     random([Each || #{rtt_us := Rtt} = Each <- Instances, Rtt =:= Least]).
 
--spec owner(binary(), instances()) -> grapevine:instance().
-owner(Key, Instances) ->
-    Wanted = hash(Key),
-    {_, Owner} = lists:max([{score(Wanted, Each), Each} || Each <- Instances]),
-    Owner.
+%% The part of the scores of `owner/2' that does not depend on the key: one seed for each unit of
+%% weight, with the index of its instance. Processes read a binary from a table without a copy.
+-spec seeds(instances()) -> binary().
+seeds(Instances) ->
+    <<
+        <<(scatter(Own + Draw)):64, Index:32>>
+     || {Index, #{weight := Weight} = Each} <- lists:enumerate(Instances),
+        Own <- [hash(key(Each))],
+        Draw <- lists:seq(0, Weight - 1)
+    >>.
+
+%% Returns the index of the instance with the highest score.
+-spec owner(Key :: binary(), Seeds :: binary()) -> pos_integer().
+owner(Key, Seeds) -> best(hash(Key), Seeds, -1, none).
+
+best(Wanted, <<Seed:64, Index:32, Rest/binary>>, Best, Owner) ->
+    case scatter(Wanted bxor Seed) of
+        Score when Score > Best -> best(Wanted, Rest, Score, Index);
+        _ -> best(Wanted, Rest, Best, Owner)
+    end;
+best(_, <<>>, _, Owner) -> Owner.
 
 -spec key(grapevine:instance()) -> binary().
 key(#{host_id := Host, id := Id}) -> <<Host/binary, "/", Id/binary>>.
-
-score(Wanted, #{weight := Weight} = Instance) ->
-    Own = hash(key(Instance)),
-    lists:max([scatter(Wanted bxor scatter(Own + Draw)) || Draw <- lists:seq(0, Weight - 1)]).
 
 %% FNV-1a, scattered.
 hash(Text) ->

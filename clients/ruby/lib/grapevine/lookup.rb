@@ -14,12 +14,13 @@ module Grapevine
     end
 
     # `load_at` is nil once it has had a list, or has looked for the saved one.
-    attr_reader :balancer, :available, :load_at
+    attr_reader :balancer, :owners, :load_at
     attr_accessor :lookup_count # A number, so that a lookup that is dropped keeps no memory.
 
     def initialize(...)
       super
       @available = {} # By HOST_ID/ID, also those that this host avoids. Replaced, never changed.
+      @owners = Owners.new(@available)
       @balancer = Balancer.new
       @lookup_count = @version = 0
       @saved = SavedList.new(@session.http, @wanted)
@@ -117,6 +118,7 @@ module Grapevine
       found = item['is_whole'] ? {} : @available.except(*item['removed'])
       item['changed'].each { |data| found["#{data['host_id']}/#{data['id']}"] = Instance.new(data) }
       @available = found
+      @owners = Owners.new(found)
       balancer.update(found.reject { |_, instance| instance.avoided? }.sort_by(&:first).to_h)
       @listed_in = session_id
       @load_at = nil
@@ -127,8 +129,6 @@ module Grapevine
 
   # A copy of the chosen instances of a service. The pickers return nil if it is empty.
   class Lookup < Part
-    MASK = (1 << 64) - 1
-
     # Waits for the first item if there is a stream. The session carries only the SharedList.
     def initialize(session, wanted)
       super
@@ -179,13 +179,7 @@ module Grapevine
     end
 
     # Picks the same as `grapevine owners KEY --service NAME`, in every language.
-    def owner(key)
-      wanted = hash_of(key.to_s)
-      @list.use.available.max_by do |name, instance|
-        own = hash_of(name)
-        Array.new(instance.weight) { |draw| scatter(wanted ^ scatter(own + draw)) }.max
-      end&.last
-    end
+    def owner(key) = @list.use.owners.of(key.to_s)
 
     # Picks by their weights, without those that have failed recently, unless all have.
     def pick
@@ -265,21 +259,6 @@ module Grapevine
         raise NoInstance, "the service '#{name}' has no instance that is available; " \
                           "see 'grapevine service show #{name}'"
       end
-    end
-
-    # One step of splitmix64.
-    def scatter(value)
-      value = (value + 0x9e3779b97f4a7c15) & MASK
-      value = ((value ^ (value >> 30)) * 0xbf58476d1ce4e5b9) & MASK
-      value = ((value ^ (value >> 27)) * 0x94d049bb133111eb) & MASK
-      value ^ (value >> 31)
-    end
-
-    # FNV-1a, scattered.
-    def hash_of(text)
-      value = 0xcbf29ce484222325
-      text.each_byte { |byte| value = ((value ^ byte) * 0x100000001b3) & MASK }
-      scatter(value)
     end
   end
 end
