@@ -19,13 +19,18 @@ Refused refusal_of(int status, const std::string& detail, const std::string& cur
     return refused;
 }
 
-auto contents_of(const Entry& entry) {
-    return std::tie(entry.type, entry.version, entry.value, entry.count, entry.elements);
+bool is_same(const std::optional<Entry>& one, const std::optional<Entry>& other) {
+    const auto contents_of = [](const Entry& entry) {
+        return std::tie(entry.type, entry.version, entry.value, entry.count, entry.elements);
+    };
+    return one && other ? contents_of(*one) == contents_of(*other) : !one && !other;
 }
 
 struct KeysPart : Part {
     std::string prefix;
-    std::map<std::string, Entry> current, reported;
+    std::map<std::string, Entry> current;
+    /// The keys that differ from the last call of `changes`, each with the entry that it had then.
+    std::map<std::string, std::optional<Entry>> reported;
     bool is_known = false;
     std::optional<Refused> problem;  // Why the daemon does not keep them current.
 
@@ -37,13 +42,28 @@ struct KeysPart : Part {
             return is_known ? std::string("followed keys are stale: ") + problem->what() : "";
         }
         if (type != "keys") return "";
-        if (item["is_whole"].flag()) current.clear();
-        for (const std::string& key : item["removed"].texts()) current.erase(key);
+        std::map<std::string, std::optional<Entry>> updates;
+        if (item["is_whole"].flag()) {
+            for (const auto& each : current) updates[each.first].reset();
+        }
+        for (const std::string& key : item["removed"].texts()) updates[key].reset();
         for (const Json each : item["changed"].list())
-            current[each["key"].text()] = read_entry(each);
+            updates[each["key"].text()] = read_entry(each);
+        for (auto& [key, entry] : updates) set(key, std::move(entry));
         is_known = true;
         problem.reset();
         return "";
+    }
+    void set(const std::string& key, std::optional<Entry> entry) {
+        std::optional<Entry> old;
+        if (auto node = current.extract(key)) old = std::move(node.mapped());
+        const auto before = reported.try_emplace(key, std::move(old)).first;
+        if (is_same(before->second, entry)) reported.erase(before);
+        if (entry) current.emplace(key, *std::move(entry));
+    }
+    std::optional<Entry> find(const std::string& key) const {
+        const auto found = current.find(key);
+        return found == current.end() ? std::nullopt : std::optional(found->second);
     }
     bool is_stale() const {
         return is_ended || problem || listed_in == 0 || listed_in != session->stream ||
@@ -58,19 +78,6 @@ struct KeysPart : Part {
             const auto found = current.find(key);
             return is_stale() || version == (found == current.end() ? "" : found->second.version);
         });
-    }
-    std::vector<KeyChange> differences() const {
-        std::vector<KeyChange> found;
-        for (const auto& [key, entry] : reported) {
-            if (!current.contains(key)) found.push_back({key, {}});
-        }
-        for (const auto& [key, entry] : current) {
-            const auto old = reported.find(key);
-            if (old == reported.end() || contents_of(old->second) != contents_of(entry))
-                found.push_back({key, entry});
-        }
-        std::ranges::sort(found, {}, &KeyChange::key);
-        return found;
     }
 };
 
@@ -130,8 +137,7 @@ std::optional<Entry> FollowedKeys::get(const std::string& key) const {
                                     key + "'");
     }
     const Lock lock(part.mutex);
-    const auto found = part.current.find(key);
-    return found == part.current.end() ? std::nullopt : std::optional(found->second);
+    return part.find(key);
 }
 
 std::string FollowedKeys::text(const std::string& key, const std::string& fallback) const {
@@ -157,12 +163,11 @@ bool FollowedKeys::is_stale() const {
 std::vector<KeyChange> FollowedKeys::changes(const WaitLimit& limit) {
     auto& part = use<KeysPart>(resource_);
     Lock lock(part.mutex);
+    part.wait(lock, deadline_of(limit), [&] { return !part.reported.empty(); });
     std::vector<KeyChange> found;
-    part.wait(lock, deadline_of(limit), [&] { return !(found = part.differences()).empty(); });
-    for (const auto& [key, entry] : found) {
-        part.reported.erase(key);
-        if (entry) part.reported.emplace(key, *entry);
-    }
+    if (part.is_ended) return found;
+    for (const auto& each : part.reported) found.push_back({each.first, part.find(each.first)});
+    part.reported.clear();
     return found;
 }
 

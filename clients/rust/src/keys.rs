@@ -21,7 +21,8 @@ pub struct FollowedKeys(Handle<Entries>);
 pub struct Entries {
     prefix: String,
     current: BTreeMap<String, Arc<Entry>>,
-    reported: BTreeMap<String, Arc<Entry>>,
+    /// The keys that differ from the last call of `changes`, each with the entry that it had then.
+    reported: BTreeMap<String, Option<Arc<Entry>>>,
     is_known: bool,
     problem: Option<Refusal>, // Why the daemon does not keep them current.
     has_logged_outside_key: bool,
@@ -33,6 +34,17 @@ impl Entries {
         self.problem.is_none()
             && key.starts_with(&self.prefix)
             && self.current.get(key).map(|it| it.version.as_str()) != version
+    }
+
+    fn set(&mut self, key: String, entry: Option<Arc<Entry>>) {
+        let old = match &entry {
+            Some(entry) => self.current.insert(key.clone(), entry.clone()),
+            None => self.current.remove(&key),
+        };
+        let before = self.reported.remove(&key).unwrap_or(old);
+        if before != entry {
+            self.reported.insert(key, before);
+        }
     }
 
     fn is_answered(&self) -> bool {
@@ -50,13 +62,12 @@ impl Kind for Entries {
             self.problem = Some(Refusal::deserialize(&item["problem"])?);
         } else if item["type"] == "keys" {
             let changed = Vec::<Entry>::deserialize(&item["changed"])?;
-            for key in Vec::<&str>::deserialize(&item["removed"])? {
-                self.current.remove(key);
-            }
-            if item["is_whole"] == true {
-                self.current.clear();
-            }
-            self.current.extend(changed.into_iter().map(|it| (it.key.clone(), Arc::new(it))));
+            let removed = match item["is_whole"] == true {
+                true => self.current.keys().cloned().collect(),
+                false => Vec::<String>::deserialize(&item["removed"])?,
+            };
+            removed.into_iter().for_each(|key| self.set(key, None));
+            changed.into_iter().for_each(|it| self.set(it.key.clone(), Some(Arc::new(it))));
             (self.is_known, self.problem) = (true, None);
         }
         Ok(())
@@ -135,12 +146,10 @@ impl FollowedKeys {
     /// Waits for keys that differ from the last call; at first all do. A deleted key has `None`.
     /// Empty after the timeout.
     pub fn changes(&self, timeout: Duration) -> Result<BTreeMap<String, Option<Arc<Entry>>>> {
-        let mut part = self.0.wait(timeout, |it| it.kind.current != it.kind.reported)?;
-        let now = part.kind.current.clone();
-        let old = std::mem::replace(&mut part.kind.reported, now);
-        let now = &part.kind.current;
-        let keys = old.keys().chain(now.keys()).filter(|&key| old.get(key) != now.get(key));
-        Ok(keys.map(|key| (key.clone(), now.get(key).cloned())).collect())
+        let mut part = self.0.wait(timeout, |it| !it.kind.reported.is_empty())?;
+        let mut changes = std::mem::take(&mut part.kind.reported);
+        changes.iter_mut().for_each(|(key, entry)| *entry = part.kind.current.get(key).cloned());
+        Ok(changes)
     }
 
     pub fn close(&self) {

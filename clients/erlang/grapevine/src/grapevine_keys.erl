@@ -12,9 +12,11 @@
 -include("grapevine_log.hrl").
 
 -type entries() :: #{binary() => grapevine:entry()}.
+%% `reported' has the keys that differ from the last `changes/1', with their entries of then.
 -type keys() :: #{
-    prefix := term(),
-    current := entries(), reported := entries(), first := none | ok | {error, grapevine:error()}
+    prefix := term(), current := entries(),
+    reported := #{binary() => grapevine:entry() | undefined},
+    first := none | ok | {error, grapevine:error()}
 }.
 
 %% In the client's process
@@ -29,13 +31,28 @@ take(#{type := keys} = Item, Stream, {_, Table, Name}, #{current := Old} = Keys)
     Rows = [{{Name, Key}, Entry} || {Key, Entry} <- maps:to_list(Changed)],
     lists:foreach(fun(Key) -> ets:delete(Table, {Name, Key}) end, Gone),
     ets:insert(Table, [{{Name, stream}, Stream}, {{Name, prefix}, map_get(prefix, Keys)} | Rows]),
-    Keys#{current := maps:merge(maps:without(Gone, Old), Changed), first := ok};
+    Updates = maps:merge(maps:from_keys(Gone, undefined), Changed),
+    maps:fold(fun set/3, Keys#{first := ok}, Updates);
 take(#{type := stale, error := Error}, _, {_, Table, Name}, #{first := ok} = Keys) ->
     ?LOG_LATER(warning, "followed keys are stale: ~ts", [grapevine:format_error(Error)]),
     ets:insert(Table, {{Name, stream}, none}),
     Keys;
 take(#{type := stale, error := Error}, _, _, Keys) -> Keys#{first := {error, Error}};
 take(_, _, _, Keys) -> Keys.
+
+set(Key, Entry, #{current := Current, reported := Reported} = Keys) ->
+    Keys#{
+        current :=
+            case Entry of
+                undefined -> maps:remove(Key, Current);
+                _ -> Current#{Key => Entry}
+            end,
+        reported :=
+            case maps:get(Key, Reported, maps:get(Key, Current, undefined)) of
+                Entry -> maps:remove(Key, Reported);
+                Before -> Reported#{Key => Before}
+            end
+    }.
 
 %% Whether the first values have arrived, or why they have not.
 -spec first(keys()) -> none | ok | {error, grapevine:error()}.
@@ -52,13 +69,13 @@ version(Key, #{current := Current}) -> maps:get(version, maps:get(Key, Current, 
 
 %% What differs from the last call.
 -spec changes(keys()) -> {none | {ok, grapevine:item()}, keys()}.
-changes(#{current := Same, reported := Same} = Keys) -> {none, Keys};
-changes(#{current := New, reported := Old} = Keys) ->
+changes(#{reported := Reported} = Keys) when Reported =:= #{} -> {none, Keys};
+changes(#{current := Current, reported := Reported} = Keys) ->
     Changes = [
-        #{type => key, key => Key, entry => maps:get(Key, New, undefined)}
-     || Key <- maps:keys(maps:merge(Old, New)), maps:find(Key, Old) =/= maps:find(Key, New)
+        #{type => key, key => Key, entry => maps:get(Key, Current, undefined)}
+     || Key <- maps:keys(Reported)
     ],
-    {{ok, #{type => keys, changes => by_key(Changes)}}, Keys#{reported := New}}.
+    {{ok, #{type => keys, changes => by_key(Changes)}}, Keys#{reported := #{}}}.
 
 -spec delete(grapevine:part(), keys()) -> ok.
 delete({_, Table, Name}, #{current := Current}) ->

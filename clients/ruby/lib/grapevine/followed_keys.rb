@@ -10,8 +10,8 @@ module Grapevine
     # Waits for the present values.
     def initialize(session, prefix)
       super(session, { prefix: })
-      @reported = {}
-      @current = nil # Replaced, never changed.
+      @reported = {} # The keys that differ from the last `changes`, with their entries of then.
+      @current = nil # Read without the lock. A key that is being deleted has nil.
       wait_for_values(session.http.deadline)
       is_open = true
     ensure
@@ -29,7 +29,7 @@ module Grapevine
     # The value as UTF-8, or the default if the key has none.
     def text(key, default = '') = get(key)&.value&.then { Support.text(_1) } || default
 
-    def entries = current.values.sort_by(&:key)
+    def entries = current.values.compact.sort_by(&:key)
 
     # True while the daemon does not keep the copy current.
     def stale?
@@ -79,13 +79,25 @@ module Grapevine
     end
 
     def poll
-      return if @reported.equal?(@current)
+      return if @reported.empty?
 
-      keys = (@reported.keys | @current.keys).reject do |key|
-        @reported[key].equal?(@current[key]) || @reported[key] == @current[key]
+      keys = @reported.keys.sort
+      @reported = {}
+      keys.map { |key| KeyChange.new(key:, entry: @current[key]) }
+    end
+
+    def apply(item)
+      entries = @current || {}
+      removed = item['is_whole'] ? entries.keys : item['removed']
+      updates = removed.to_h { |key| [key, nil] }
+      item['changed'].each { |data| updates[data['key']] = Entry.read(data) }
+      updates.each do |key, entry|
+        before = @reported.delete(key) { entries[key] }
+        @reported[key] = before unless before == entry
       end
-      @reported = @current
-      keys.sort.map { |key| KeyChange.new(key:, entry: @current[key]) } if keys.any?
+      # No other thread runs during one Hash#update, so readers see all of an item or nothing.
+      @current = entries.update(updates)
+      removed.each { |key| entries.delete(key) unless entries[key] }
     end
 
     def handle(item)
@@ -94,9 +106,7 @@ module Grapevine
         @problem = Refused.new(item['problem']['status'], item['problem'])
         @listed_in = nil
       when 'keys'
-        found = item['is_whole'] ? {} : @current.except(*item['removed'])
-        item['changed'].each { |data| found[data['key']] = Entry.read(data) }
-        @current = found
+        apply(item)
         @listed_in = @session.id
       end
       @is_inherited = false
