@@ -149,6 +149,17 @@ void a_raw_value_must_have_its_stated_size() {
     }
 }
 
+void a_key_that_came_and_went_between_two_reports_is_no_change(const TestGroup& group) {
+    Client client = group.client(0);
+    auto keys = client.follow("brief/");
+    client.put("brief/gone", "");
+    client.erase("brief/gone");
+    client.put("brief/kept", "");
+    until([&] { return !keys.get("brief/gone") && keys.get("brief/kept"); });
+    const auto changes = keys.changes();
+    expect(changes.size() == 1 && changes[0].key == "brief/kept" && keys.changes(0ms).empty());
+}
+
 /// Stops the daemon while it exists.
 struct Pause {
     explicit Pause(const TestGroup& group) {
@@ -353,6 +364,7 @@ int main() {
     a_fork_neither_keeps_nor_ends_a_registration(group);
     text_cannot_break_a_request(group);
     a_raw_value_must_have_its_stated_size();
+    a_key_that_came_and_went_between_two_reports_is_no_change(group);
     times_and_stop_tokens_are_limits(group);
     a_client_keeps_128_destroyed_lookups(group);
     a_failure_lasts_ten_seconds_or_until_the_instance_leaves();

@@ -455,6 +455,16 @@ class LibraryTest < Minitest::Test
     ['', "\na", "\nabc"].each { |rest| assert_raises(IOError) { raw.parse((head + rest).b) } }
   end
 
+  def test_a_key_that_came_and_went_between_two_reports_is_no_change
+    keys = @client.follow('brief/')
+    @client.put('brief/gone', '')
+    @client.delete('brief/gone')
+    @client.put('brief/kept', '')
+    eventually { keys.entries.map(&:key) == ['brief/kept'] }
+    assert_equal ['brief/kept'], keys.changes.map(&:key)
+    assert_empty keys.changes(timeout: 0)
+  end
+
   def test_inspect_shows_no_token
     refute_includes Grapevine::Client.new(state: 'none', token: 'gv_secret').inspect, 'gv_secret'
   end

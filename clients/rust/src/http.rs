@@ -82,7 +82,7 @@ pub fn escape(text: &str) -> String {
     for byte in text.bytes() {
         match byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
             true => escaped.push(byte.into()),
-            false => escaped += &format!("%{byte:02X}"),
+            false => escaped.extend(format!("%{byte:02X}").chars()),
         }
     }
     escaped

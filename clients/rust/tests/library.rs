@@ -98,6 +98,20 @@ fn a_handler_can_close_its_client_which_wakes_all_calls() -> Result<()> {
 }
 
 #[test]
+fn a_key_that_came_and_went_between_two_reports_is_no_change() -> Result<()> {
+    let (_alone, group) = (alone(), Group::start(1)?);
+    let client = group.client(0)?;
+    let keys = client.follow("")?;
+    client.put("gone", "", None)?;
+    client.delete("gone")?;
+    client.put("kept", "", None)?;
+    until(|| keys.get("gone").is_none() && keys.get("kept").is_some());
+    assert_eq!(Vec::from_iter(keys.changes(PATIENCE)?.into_keys()), ["kept"]);
+    assert!(keys.changes(Duration::ZERO)?.is_empty());
+    Ok(())
+}
+
+#[test]
 fn close_interrupts_a_request_to_a_silent_daemon() -> Result<()> {
     let (_alone, listener) = (alone(), TcpListener::bind("127.0.0.1:0").unwrap());
     let url = format!("http://{}", listener.local_addr().unwrap());

@@ -84,10 +84,8 @@ handle_cast({touch, Name}, #state{parts = Parts} = State) ->
     _ = [grapevine_saved:touch(Saved) || #{Name := #{saved := Saved}} <- [Parts]],
     {noreply, State};
 handle_cast({seeds, Name, Version, Seeds}, State) ->
-    Keep = fun
-        (#{list := List, error := none} = Source) ->
-            Source#{list := grapevine_list:keep_seeds(Version, Seeds, List)};
-        (Ended) -> Ended
+    Keep = fun(#{list := List} = Source) ->
+        Source#{list := grapevine_list:keep_seeds(Version, Seeds, List)}
     end,
     {noreply, update(Name, Keep, State)};
 handle_cast(_, State) -> {noreply, State}.

@@ -56,7 +56,8 @@ daemon_test_() ->
         fun the_timeout_bounds_each_call/1, fun only_a_sound_saved_list_is_used/1,
         fun a_publisher_flushes_and_ends_with_its_owner/1, fun a_list_means_those_topics/1,
         fun a_log_handler_can_publish_during_an_outage/1, fun a_huge_request_is_refused/1,
-        fun a_partly_written_request_is_repeated/1
+        fun a_partly_written_request_is_repeated/1,
+        fun a_key_that_came_and_went_between_two_reports_is_no_change/1
     ],
     Start = fun() ->
         ok = logger:set_primary_config(level, critical),
@@ -82,6 +83,16 @@ a_publisher_flushes_and_ends_with_its_owner(Options) ->
     monitor(process, Publisher),
     ?assertMatch({'DOWN', _, process, Publisher, _}, message()),
     [{ok, #{payload := <<N>>}} = grapevine:next(Events, ?PATIENCE_MS) || N <- "abcdef"].
+
+a_key_that_came_and_went_between_two_reports_is_no_change(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Keys} = grapevine:follow(Client, <<"brief/">>),
+    {ok, _} = grapevine:put(Client, <<"brief/gone">>, ""),
+    ok = grapevine:delete(Client, <<"brief/gone">>),
+    {ok, Kept} = grapevine:put(Client, <<"brief/kept">>, ""),
+    until(fun() -> grapevine:followed(Keys) =:= {ok, [Kept]} end),
+    ?assertMatch({ok, #{changes := [#{entry := Kept}]}}, grapevine:next(Keys, 0)),
+    ?assertEqual({error, timeout}, grapevine:next(Keys, 0)).
 
 a_list_means_those_topics(Options) ->
     {ok, Client} = grapevine:start_link(Options),

@@ -6,7 +6,7 @@ module Grapevine
   module RawState
     WRONG_SIZE = 'the values of the response have a wrong size'
 
-    # Returns the JSON of an entry or a page. Each entry of the type value gets its bytes as 'value'.
+    # Returns the JSON of an entry or a page. An entry of the type value gets its bytes as 'value'.
     def self.parse(body)
       offset = (body.index("\n") or raise IOError, 'the response is not raw') + 1
       head = JSON.parse(body.byteslice(0, offset))
