@@ -11,7 +11,7 @@ module Grapevine
     READ_BYTES_MAX = 64 << 10
     IDLE_SECONDS_MAX = 30 # The daemon closes a connection after 60.
 
-    attr_reader :endpoint, :headers
+    attr_reader :endpoint
     attr_writer :deadline
 
     def initialize(endpoint)
@@ -38,20 +38,28 @@ module Grapevine
     # Sends a request, and returns the status of the answer.
     def request(method, path, body, media_type)
       uri = endpoint.uri
-      head = ["#{method} #{uri&.path}#{path} HTTP/1.1",
-              "Host: #{uri ? "#{uri.host}:#{uri.port}" : 'localhost'}",
-              'Accept: application/json', "Content-Type: #{media_type}",
-              "Content-Length: #{body.bytesize}"]
-      head << "Authorization: Bearer #{endpoint.token}" if endpoint.token
-      write("#{head.join("\r\n")}\r\n\r\n".b << body.b)
+      login = "Authorization: Bearer #{endpoint.token}\r\n" if endpoint.token
+      head = "#{method} #{uri&.path}#{path} HTTP/1.1\r\n" \
+             "Host: #{uri ? "#{uri.host}:#{uri.port}" : 'localhost'}\r\n#{login}" \
+             "Accept: application/json\r\nContent-Type: #{media_type}\r\n" \
+             "Content-Length: #{body.bytesize}\r\n\r\n"
+      write(head.b << body.b)
       read_head(method)
+    end
+
+    # A header of the last answer. The name and the result are in lower case.
+    def header(name)
+      return unless (start = @head.index("\r\n#{name}:"))
+
+      start += name.size + 3
+      @head[start...@head.index("\r\n", start)].strip
     end
 
     # Yields the bytes of the body as they arrive.
     def read_body(&block)
       if @length
         read_exactly(@length, &block)
-      elsif headers['transfer-encoding']
+      elsif header('transfer-encoding')
         read_chunks(&block)
       else
         yield take(@buffer.bytesize) while !@buffer.empty? || fill
@@ -61,7 +69,7 @@ module Grapevine
 
     # An idle connection that is readable was closed by the other side.
     def reusable?
-      headers['connection'] != 'close' && Support.now - @idle_since < IDLE_SECONDS_MAX &&
+      header('connection') != 'close' && Support.now - @idle_since < IDLE_SECONDS_MAX &&
         !@socket.wait_readable(0)
     end
 
@@ -121,12 +129,11 @@ module Grapevine
     end
 
     def read_head(method)
-      first, *lines = read_until("\r\n\r\n").split("\r\n")
-      status = first.to_s[%r{\AHTTP/1\.[01] (\d{3})}, 1]&.to_i
+      @head = read_until("\r\n\r\n").downcase
+      status = @head[%r{\Ahttp/1\.[01] (\d{3})}, 1]&.to_i
       raise IOError, 'the answer is not HTTP' unless status
 
-      @headers = lines.to_h { |line| line.downcase.partition(':').values_at(0, 2).map(&:strip) }
-      @length = status == 204 || method == 'HEAD' ? 0 : headers['content-length']&.to_i
+      @length = status == 204 || method == 'HEAD' ? 0 : header('content-length')&.to_i
       status
     end
 

@@ -175,13 +175,13 @@ module Grapevine
       content = bytes_of(connection)
       return if content.empty?
 
-      is_json = connection.headers['content-type']&.match?(%r{[/+]json})
+      is_json = connection.header('content-type')&.match?(%r{[/+]json})
       is_json ? JSON.parse(content, max_nesting: false) : Support.text(content)
     end
 
     def refusal_of(status, connection)
       problem = Hash.try_convert(content_of(connection)) || {}
-      Refused.new(status, problem, connection.headers['retry-after'].to_i)
+      Refused.new(status, problem, connection.header('retry-after').to_i)
     end
 
     def overlay_path(deadline)

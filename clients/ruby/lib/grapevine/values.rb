@@ -53,12 +53,13 @@ module Grapevine
   # A frozen value that is read from the daemon's JSON. It works in `case ... in`.
   class Value
     class << self
-      attr_reader :fields
+      attr_reader :fields, :variables
 
       # Makes a class of values with these fields.
       def define(*fields, &methods)
         Class.new(self) do
           @fields = fields
+          @variables = fields.to_h { |name| [name, :"@#{name}"] }
           attr_reader(*fields)
 
           class_eval(&methods) if methods
@@ -68,8 +69,8 @@ module Grapevine
 
     # Ignores unknown fields, which newer daemons may add.
     def initialize(data = {}, **given)
-      self.class.fields.each do |name|
-        instance_variable_set(:"@#{name}", given.fetch(name) { data[name.name] })
+      self.class.variables.each do |name, variable|
+        instance_variable_set(variable, given.fetch(name) { data[name.name] })
       end
       freeze
     end
