@@ -74,23 +74,33 @@ class Result:
 
 
 @contextlib.contextmanager
-def joined(path: Path) -> Iterator[tuple[networks.Namespace, networks.Namespace,
-                                         "subprocess.Popen[bytes]"]]:
-    """Two namespaces, and the process of the line between them."""
-    with networks.Namespace() as near, networks.Namespace() as far, subprocess.Popen(
+def line_between(near: networks.Namespace, far: networks.Namespace,
+                 path: Path) -> Iterator["subprocess.Popen[bytes]"]:
+    """The process of a line. The namespaces get the devices `near` and `far`, which are down."""
+    with subprocess.Popen(
             [*networks.ENDS_WITH_US, *near.enter, sys.executable, ROOT / "bench" / "paths_line.py",
              json.dumps(dataclasses.asdict(path))], stdout=subprocess.PIPE) as line:
         try:
             if not line.stdout or not line.stdout.readline():
                 raise OSError("the line has not started: is there a /dev/net/tun?")
-            near.shell(f"""ip link set far netns {far.pid}; ip link set near up txqueuelen 20000
-                ip address add 192.0.2.1 dev lo; ip address add 192.0.2.2 dev lo
-                ip route add 192.0.2.3 dev near congctl cubic""")
-            far.shell("""ip address add 192.0.2.3 dev far; ip link set far up txqueuelen 20000
-                ip route add 192.0.2.0/24 dev far congctl cubic""")
-            yield near, far, line
+            near.ip("link", "set", "far", "netns", str(far.pid))
+            yield line
         finally:
             line.kill()
+
+
+@contextlib.contextmanager
+def joined(path: Path) -> Iterator[tuple[networks.Namespace, networks.Namespace,
+                                         "subprocess.Popen[bytes]"]]:
+    """Two namespaces, and the process of the line between them."""
+    with (networks.Namespace() as near, networks.Namespace() as far,
+          line_between(near, far, path) as line):
+        near.shell("""ip link set near up txqueuelen 20000
+            ip address add 192.0.2.1 dev lo; ip address add 192.0.2.2 dev lo
+            ip route add 192.0.2.3 dev near congctl cubic""")
+        far.shell("""ip address add 192.0.2.3 dev far; ip link set far up txqueuelen 20000
+            ip route add 192.0.2.0/24 dev far congctl cubic""")
+        yield near, far, line
 
 
 def follow(client: grapevine.Client) -> list[tuple[int, float]]:

@@ -1,4 +1,4 @@
-"""A bad line between two TUN devices, `near` and `far`. Part of paths.py, which passes its `Path`.
+"""A bad line between two TUN devices, `near` and `far`. paths.py starts it with a `Path`.
 
 The kernel's netem would do the same, but many machines lack that module.
 """
@@ -22,7 +22,7 @@ QUEUE_SECONDS = 0.2  # A thin line drops the packets that would wait for longer.
 
 @dataclasses.dataclass(frozen=True)
 class Path:
-    round_trip_ms: int = 0
+    round_trip_ms: float = 0
     loss_percent: float = 0  # Of the packets to the far host.
     mtu: int = 1500  # Larger packets vanish, without an ICMP message.
     megabits: int = 0  # Towards the far host; 0 is no limit.

@@ -18,18 +18,16 @@ import argparse
 import contextlib
 import pathlib
 import shutil
-import socket
 import statistics
 import sys
 
 BENCH = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(BENCH.parent / "tests"), str(BENCH.parent / "tests/frameworks")]
 
-from harness.daemons import free_port
 from harness.overlays import Overlay
-from harness.processes import Processes
-from harness.waiting import becomes, eventually
+from harness.waiting import becomes
 from installed import Program, install
+from other_systems import start_redis
 
 SERVER_COUNT = 3
 
@@ -55,13 +53,6 @@ class Group:
         start_ms = self._sender(f"broadcast({count}, {rate})")
         result = self._clients(f"collect({count * (SERVER_COUNT - 1)})")
         return (result["lastAt"] - start_ms) / 1000, result["delays"]
-
-
-def start_redis(stack: contextlib.ExitStack) -> int:
-    processes, port = stack.enter_context(Processes()), free_port(socket.SOCK_STREAM)
-    processes.launch("redis", "redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "")
-    eventually(lambda: "Ready to accept" in processes.log("redis"), processes.logs)
-    return int(port)
 
 
 def measure(group: Group, options: argparse.Namespace) -> tuple[float, float, float]:

@@ -36,7 +36,7 @@ public final class Caller {
 
   /** Threads can share this client of Jedis, as they can share ours. */
   private static void useRedis(String[] arguments, int port) throws Exception {
-    var client = new JedisPooled("127.0.0.1", port);
+    var client = new JedisPooled(System.getenv("REDIS_HOST"), port);
     if (arguments[0].equals("call")) {
       client.set("key", "v".repeat(PAYLOAD_BYTES));
       call(client::publish, () -> client.get("key"));

@@ -10,12 +10,30 @@ from typing import Any
 
 import grapevine
 import grapevine.aio
+import nats  # type: ignore[import]
 import redis  # type: ignore[import]
 import redis.asyncio  # type: ignore[import]
 
 IS_BLOCKING = sys.argv[1] == "python"
 REDIS_PORT = int(os.environ.get("REDIS_PORT", 0))
+NATS_PORT = int(os.environ.get("NATS_PORT", 0))
 PAYLOAD_BYTES = 128
+
+
+class Nats:
+    """Its `publish` waits for the server, as those of the other systems do."""
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+
+    async def publish(self, topic: str, text: str) -> None:
+        await self._connection.publish(topic, text.encode())
+        await self._connection.flush()
+
+    async def subscribe(self, topic: str) -> Any:
+        subscription = await self._connection.subscribe(topic)
+        await self._connection.flush()
+        return subscription.messages
 
 
 async def result(value: Any) -> Any:
@@ -23,7 +41,8 @@ async def result(value: Any) -> Any:
 
 
 async def call(client: Any) -> None:
-    await result((client.set if REDIS_PORT else client.put)("key", "v" * PAYLOAD_BYTES))
+    if not NATS_PORT:
+        await result((client.set if REDIS_PORT else client.put)("key", "v" * PAYLOAD_BYTES))
     print("ready", flush=True)
     for line in sys.stdin:
         name, topic, length_ms, pause_ms = json.loads(line)
@@ -54,7 +73,7 @@ async def subscribe(client: Any) -> None:
     print("ready", flush=True)
     while True:
         item = next(items) if IS_BLOCKING else await anext(items)
-        payload = item["data"] if REDIS_PORT else item.payload
+        payload = item["data"] if REDIS_PORT else item.data if NATS_PORT else item.payload
         if payload == b"end":
             print(*delays, flush=True)
             delays.clear()
@@ -65,7 +84,10 @@ async def subscribe(client: Any) -> None:
 async def main() -> None:
     client: Any
     if REDIS_PORT:
-        client = (redis if IS_BLOCKING else redis.asyncio).Redis(host="127.0.0.1", port=REDIS_PORT)
+        module = redis if IS_BLOCKING else redis.asyncio
+        client = module.Redis(host=os.environ["REDIS_HOST"], port=REDIS_PORT)
+    elif NATS_PORT:
+        client = Nats(await nats.connect(f"nats://127.0.0.1:{NATS_PORT}"))
     else:
         client = grapevine.Client() if IS_BLOCKING else grapevine.aio.Client()
     await (call if sys.argv[2] == "call" else subscribe)(client)

@@ -47,7 +47,7 @@ func useGrapevine(ctx context.Context, isCaller bool) {
 }
 
 func useRedis(ctx context.Context, isCaller bool, port string) {
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:" + port})
+	client := redis.NewClient(&redis.Options{Addr: os.Getenv("REDIS_HOST") + ":" + port})
 	if isCaller {
 		must(client.Set(ctx, "key", strings.Repeat("v", payloadBytes), 0).Result())
 		call(func(topic string, payload []byte) { must(client.Publish(ctx, topic, payload).Result()) },
