@@ -190,12 +190,12 @@ Outcome<OwnService> Keeper::find_own(const std::string& id) const {
 }
 
 std::optional<std::string> Keeper::host_drain() const {
-    const auto& drain = registry_.local().host_drain();
+    const auto& drain = registry_.local().drains().of_host();
     return drain ? std::optional(drain->reason) : std::nullopt;
 }
 
 std::vector<std::string> Keeper::ids_of(const std::string& id) const {
-    std::vector<std::string> ids = registry_.local().ids_of(id);
+    std::vector<std::string> ids = registry_.local().drains().ids_of(id);
     if (ids.empty()) ids.push_back(id);
     return ids;
 }

@@ -74,7 +74,7 @@ Outcome<void> check_act(const service::LocalServices& local, const service::Regi
 
 Outcome<void> check_rights(const service::LocalServices& local, const std::string& id,
                            const control::Registrar& by, control::ServiceAct act) {
-    const std::vector<std::string> ids = local.ids_of(id);
+    const std::vector<std::string> ids = local.drains().ids_of(id);
     // Only the drain of an instance that is gone is left, and its name is not known.
     if (ids.empty()) return control::permit_service(by.names, id);
     for (const std::string& each : ids) {

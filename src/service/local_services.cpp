@@ -43,32 +43,17 @@ control::ServiceCheck listener_check() {
     return check;
 }
 
-/// An id that is the name of its service has no port appended, whatever it ends with.
-ProgramIds program_ids_of(const Registration& registration) {
-    const control::ServiceSpec& spec = registration.spec;
-    if (spec.port == 0 || !registration.is_program()) return {spec.id, spec.id};
-    const std::string suffix = fmt::format("-{}", spec.port);
-    if (spec.id == spec.name || spec.id == suffix || !spec.id.ends_with(suffix))
-        return {spec.id, spec.id + suffix};
-    std::string shared = spec.id;
-    do {
-        shared.resize(shared.size() - suffix.size());
-    } while (shared != spec.name && shared != suffix && shared.ends_with(suffix));
-    return {std::move(shared), spec.id};
-}
-
 }  // namespace
 
 LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServices& stored,
                              std::uint64_t seed)
-    : store_(std::move(store)), health_(seed), host_drain_(stored.host_drain) {
+    : store_(std::move(store)), health_(seed), drains_(stored) {
     for (const auto& [id, instance] : stored.instances) {
         if (instance.registration)
             next_number_ = std::max(next_number_, instance.registration->number + 1);
     }
     std::set<std::uint32_t> numbers;
     for (const auto& [id, instance] : stored.instances) {
-        if (instance.drain) drains_.emplace(id, *instance.drain);
         if (!instance.registration) continue;
         Registration registration = *instance.registration;
         // Two migrated rows can have one number.
@@ -100,11 +85,9 @@ void LocalServices::add(Instant now, Registration registration,
     const std::string id = registration.spec.id;
     Instance& instance = instances_[id];
     instance.registration = std::move(registration);
-    instance.ids = program_ids_of(instance.registration);
     const control::ServiceSpec& spec = instance.registration.spec;
     if (names_had_.size() < kServicesMax) names_had_.insert(spec.name);
-    if (const auto drain = drains_.find(id); drain != drains_.end())
-        drain->second.service = spec.name;
+    drains_.add_instance(instance.registration);
     // `room_for` or `ServiceStore::load` has refused what cannot be encoded.
     instance.published = encode(publication_of(spec, instance.registration.number)).value();
     instance.is_stopping = false;
@@ -120,31 +103,13 @@ void LocalServices::add(Instant now, Registration registration,
 
 void LocalServices::remove(const std::string& id) {
     tell(instances_.at(id), control::HoldNews::removed);
-    const ProgramIds& ids = instances_.at(id).ids;
-    if (const auto drain = drains_.find(ids.with_port);
-        drain != drains_.end() && ids.shared != ids.with_port &&
-        answers_to(instances_.at(id), ids.with_port)) {
-        drain->second.part_of = ids.shared;
-        unstored_.insert(drain->first);
-    }
+    unstored_.merge(drains_.remove_instance(id));
     outbox_.push(Watch{id, std::nullopt});
     unstored_.insert(id);
     health_.remove(id);
     instances_.erase(id);
     forget_undos(id);
-    limit_drains();
     ++version_;
-}
-
-void LocalServices::limit_drains() {
-    std::vector<std::pair<WallTime, std::string>> unused;
-    for (const auto& [id, drain] : drains_) {
-        if (!instances_.contains(id)) unused.emplace_back(drain.at, id);
-    }
-    if (unused.size() <= kServicesMax) return;
-    const std::string oldest = std::ranges::min(unused).second;
-    drains_.erase(oldest);
-    unstored_.insert(oldest);
 }
 
 Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wanted) const {
@@ -155,7 +120,8 @@ Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wa
     // The daemon has chosen such an id, so nobody means to replace that program.
     if (const auto held = instances_.find(spec.id); held != instances_.end() && !wanted.is_file) {
         const std::string& name = held->second.registration.spec.name;
-        if (name != spec.name && held->second.ids.shared != spec.id && is_living_program(spec.id)) {
+        if (name != spec.name && is_living_program(spec.id) &&
+            program_ids_of(held->second.registration).shared != spec.id) {
             return refuse(Refusal::Code::conflict,
                           fmt::format("a program of the service '{}' runs as '{}'", name, spec.id),
                           "choose another id, or end that program", "id");
@@ -326,42 +292,13 @@ void LocalServices::keep_files(Moment moment, const std::set<std::string>& ids) 
     finish(moment);
 }
 
-std::set<std::string> LocalServices::drains_of_ended_parts(const std::string& id) const {
-    std::set<std::string> found;
-    const std::string_view service = service_of(id);
-    for (const auto& [each, drain] : drains_) {
-        const bool is_its_service = service.empty() || service == drain.service;
-        if (drain.part_of == id && is_its_service && !instances_.contains(each)) found.insert(each);
-    }
-    return found;
-}
-
-Outcome<void> LocalServices::restore(const std::string& id) {
-    std::set<std::string> decisions = drains_of_ended_parts(id);
-    decisions.insert(id);
-    for (const std::string& each : ids_of(id)) {
-        const Instance& instance = instances_.at(each);
-        const auto& [shared, with_port] = instance.ids;
-        if (shared != id && drains_.contains(shared) && answers_to(instance, shared)) {
-            return refuse(Refusal::Code::conflict,
-                          fmt::format("'{}' is taken out as a part of '{}'", id, shared),
-                          fmt::format("grapevine service restore {}", shared), "service");
-        }
-        if (answers_to(instance, with_port)) decisions.insert(with_port);
-    }
-    for (const std::string& each : decisions) {
-        if (drains_.erase(each) > 0) unstored_.insert(each);
-    }
-    return {};
-}
-
 Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     Moment moment, const std::string& id, const std::optional<control::Maintenance>& wanted) {
-    const std::vector<std::string> meant = ids_of(id);
-    const bool can_restore =
-        !wanted && (drains_.contains(id) || !drains_of_ended_parts(id).empty());
+    const std::vector<std::string> meant = drains_.ids_of(id);
+    const bool is_drained = drains_.find(id) != nullptr;
+    const bool can_restore = !wanted && (is_drained || !drains_.ended_parts_of(id).empty());
     // A maintenance can be extended while its program is stopped.
-    const bool can_extend = wanted && wanted->ends_in_ms && drains_.contains(id);
+    const bool can_extend = wanted && wanted->ends_in_ms && is_drained;
     if (!id.empty() && meant.empty() && !can_restore && !can_extend) return no_instance(id);
     if (wanted && find(id) != nullptr && find(id)->spec.is_host_check) {
         return refuse(Refusal::Code::invalid,
@@ -377,20 +314,10 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     for (const auto& [each, instance] : instances_) {
         if (!wanted && drain_of(instance)) were_out.push_back(each);
     }
-    std::optional<Drain> drain;
-    if (wanted) drain = Drain{wanted->reason, moment.wall};
-    if (wanted && wanted->ends_in_ms) {
-        drain->until.unix_ms = moment.wall.unix_ms + static_cast<std::int64_t>(*wanted->ends_in_ms);
-        if (id.empty()) drain->services = services_of_host();
-    }
-    if (id.empty()) {
-        host_drain_ = drain;
-    } else if (drain) {
-        drain->service = service_of(id);
-        if (drains_.contains(id)) drain->part_of = drains_.at(id).part_of;
-        drains_[id] = *drain;
+    if (wanted) {
+        drains_.drain(moment.wall, id, *wanted);
     } else {
-        GV_TRY_VOID(restore(id));
+        unstored_.merge(GV_TRY(drains_.restore(id)));
     }
     for (auto& [each, instance] : instances_) {
         if (!id.empty() && std::ranges::count(meant, each) == 0) continue;
@@ -690,12 +617,11 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
     storage::Batch batch{{}, durability};
     for (const std::string& id : unstored_) {
         if (id.empty()) {
-            store_.save(host_drain_, batch);
+            store_.save(drains_.of_host(), batch);
             continue;
         }
         StoredInstance instance;
-        if (const auto drain = drains_.find(id); drain != drains_.end())
-            instance.drain = drain->second;
+        if (const Drain* const drain = drains_.find(id)) instance.drain = *drain;
         if (const Registration* const registration = find(id)) {
             instance.registration = *registration;
             instance.checks = health_.memories_of(id);
@@ -714,31 +640,6 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
 const Registration* LocalServices::find(const std::string& id) const {
     const auto found = instances_.find(id);
     return found == instances_.end() ? nullptr : &found->second.registration;
-}
-
-std::string_view LocalServices::service_of(const std::string& id) const {
-    if (const Registration* const holder = find(id)) return holder->spec.name;
-    const auto drain = drains_.find(id);
-    if (drain != drains_.end() && !drain->second.service.empty()) return drain->second.service;
-    std::string_view first;
-    for (const auto& [each, instance] : instances_) {
-        const std::string& name = instance.registration.spec.name;
-        if (name == id) return name;
-        if (first.empty() && instance.ids.contains(id)) first = name;
-    }
-    return first;
-}
-
-bool LocalServices::answers_to(const Instance& instance, const std::string& id) const {
-    return instance.ids.contains(id) && service_of(id) == instance.registration.spec.name;
-}
-
-std::vector<std::string> LocalServices::ids_of(const std::string& id) const {
-    std::vector<std::string> ids;
-    for (const auto& [each, instance] : instances_) {
-        if (answers_to(instance, id)) ids.insert(each == id ? ids.begin() : ids.end(), each);
-    }
-    return ids;
 }
 
 bool LocalServices::is_restoring() const {
@@ -771,19 +672,11 @@ bool LocalServices::is_stopping(const Instance& instance) {
                                [](const auto& holder) { return holder.second.is_stopping; });
 }
 
-const Drain* LocalServices::own_drain_of(const Instance& instance) const {
-    if (drains_.empty()) return nullptr;
-    for (const std::string* id : {&instance.ids.shared, &instance.ids.with_port}) {
-        const auto drain = drains_.find(*id);
-        if (drain != drains_.end() && answers_to(instance, *id)) return &drain->second;
-    }
-    return nullptr;
-}
-
 std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
     if (instance.registration.spec.is_host_check) return std::nullopt;
-    if (const Drain* const drain = own_drain_of(instance)) return *drain;
-    if (host_drain_) return host_drain_;
+    if (const Drain* const drain = drains_.of_instance(instance.registration.spec.id))
+        return *drain;
+    if (drains_.of_host()) return drains_.of_host();
     if (is_stopping(instance)) return Drain{std::string(control::kStoppingReason)};
     return std::nullopt;
 }
@@ -831,7 +724,7 @@ Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::stri
     if (const auto drain = drain_of(instance)) {
         view.maintenance = drain->reason;
         view.maintenance_at_ms = drain->at.unix_ms;
-        view.is_drained_with_host = host_drain_ && own_drain_of(instance) == nullptr;
+        view.is_drained_with_host = drains_.of_host() && drains_.of_instance(id) == nullptr;
     } else if (view.status != health_.status_of(id) && !health_.is_distrusted(id)) {
         view.reason = fmt::format("the check '{}' of its host is {}",
                                   find(*worst_host_check())->spec.checks.front().name,
@@ -895,7 +788,7 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
         if (const control::ServiceSpec& spec = instance.registration.spec; spec.is_host_check) {
             note.check = control::listing_of(spec.checks.front());
             note.check->status = {};
-        } else if (own_drain_of(instance) != nullptr || health_.is_distrusted(id)) {
+        } else if (drains_.of_instance(id) != nullptr || health_.is_distrusted(id)) {
             note.kind = NoteKind::drained;
         } else if (health_.status_of(id) == Status::warning && note.status == Status::warning) {
             note.kind = NoteKind::warning;
@@ -933,52 +826,8 @@ bool LocalServices::is_standby(const std::string& id) const {
            health_.fails_only(id, control::role_check_of(find(id)->spec.metadata));
 }
 
-std::vector<std::string> LocalServices::services_of_host() const {
-    std::multiset<std::string> names;
-    for (const auto& [id, instance] : instances_) {
-        const control::ServiceSpec& spec = instance.registration.spec;
-        if (!spec.is_host_check) names.insert(spec.name);
-    }
-    // An extension also covers the programs that have ended since the maintenance began.
-    std::vector<std::string> all;
-    std::ranges::set_union(names, host_drain_.value_or(Drain()).services, std::back_inserter(all));
-    all.resize(std::min(all.size(), kServicesMax));
-    return all;
-}
-
-std::vector<MaintenanceWindow> LocalServices::windows() const {
-    std::vector<MaintenanceWindow> all;
-    const Drain of_host = host_drain_.value_or(Drain());
-    std::multiset<std::string_view> ended(of_host.services.begin(), of_host.services.end());
-    for (const auto& [id, instance] : instances_) {
-        if (instance.registration.spec.is_host_check) continue;
-        if (const auto same = ended.find(instance.registration.spec.name); same != ended.end())
-            ended.erase(same);
-        const Drain* const own = own_drain_of(instance);
-        const WallTime until = std::max(own != nullptr ? own->until : WallTime(), of_host.until);
-        if (until != WallTime()) all.push_back({instance.registration.number, until.unix_ms});
-    }
-    const std::size_t size_max = all.size() + kEndedInMaintenanceMax;
-    const auto add_ended = [&](std::string_view service, const Drain& drain) {
-        if (all.size() == size_max) return;
-        all.push_back({0, drain.until.unix_ms, std::string(service),
-                       one_line(drain.reason, kNoteTextBytesMax)});
-    };
-    for (const auto& [id, drain] : drains_) {
-        if (drain.until == WallTime() || drain.service.empty() || !ids_of(id).empty()) continue;
-        if (ended.contains(drain.service) && of_host.until >= drain.until) continue;
-        add_ended(drain.service, drain);
-    }
-    for (const std::string_view service : ended) add_ended(service, of_host);
-    const bool shows_end = std::ranges::any_of(
-        all, [&](const auto& window) { return window.until_ms >= of_host.until.unix_ms; });
-    if (of_host.until != WallTime() && !shows_end && all.size() < size_max)
-        all.push_back({MaintenanceWindow::kWholeHost, of_host.until.unix_ms});
-    return all;
-}
-
 std::string LocalServices::reason_of(Instant now, const std::string& id) const {
-    if (const Drain* const drain = own_drain_of(instances_.at(id))) return drain->reason;
+    if (const Drain* const drain = drains_.of_instance(id)) return drain->reason;
     const control::OwnService own = control::without_secrets(view_of(now, id).value());
     if (own.status == Status::warning) {
         const auto check =

@@ -11,6 +11,7 @@
 #include "base/error.hpp"
 #include "base/outbox.hpp"
 #include "control/services.hpp"
+#include "service/drains.hpp"
 #include "service/health.hpp"
 #include "service/notes.hpp"
 #include "service/publication.hpp"
@@ -18,20 +19,10 @@
 
 namespace grapevine::service {
 
-/// The ids that an instance can answer to. One is its own; both are, unless it is a program.
-struct ProgramIds {
-    std::string shared;     ///< ID, which programs on several ports have in common.
-    std::string with_port;  ///< ID-PORT.
-
-    [[nodiscard]] bool contains(const std::string& id) const {
-        return id == shared || id == with_port;
-    }
-};
-
 /// The instances of this host and their states. Each state has one owner, and ends with it:
 ///
 ///     state                     belongs to     stored  ends
-///     taken out by an operator  the id         yes     when it is restored
+///     taken out by an operator  the id         yes     see Drains
 ///     stopping                  one holder     by pid  with that holder or process
 ///     health that is reported   one owner      yes     with its last holder, or at its TTL
 ///     asked to end              one holder     no      when it is delivered
@@ -40,10 +31,7 @@ struct ProgramIds {
 /// A *holder* is a connection that an application keeps open. Of several owners that report, the
 /// newest counts. An instance is stopping when all its holders are.
 ///
-/// A *program* is an instance that a process or a connection keeps alive. Two that live on
-/// different ports and want one id get ID and ID-PORT. Each answers to ID, and to ID with its own
-/// port; an operator's decision about either covers it. An id belongs to one service, and no
-/// instance of another service answers to it.
+/// A *program* is an instance that a process or a connection keeps alive.
 ///
 /// A *check of the host* is registered, checked and stored like an instance, but only its note is
 /// published. No instance has a better status than the worst of these checks.
@@ -142,8 +130,6 @@ public:
     [[nodiscard]] Outcome<std::vector<std::string>> room_for(const Registration& wanted) const;
     /// Null if this host has no such instance.
     [[nodiscard]] const Registration* find(const std::string& id) const;
-    /// Those that answer to this id; the one that has it is first.
-    [[nodiscard]] std::vector<std::string> ids_of(const std::string& id) const;
     /// See control::Services::id_for_program.
     [[nodiscard]] std::string id_for_program(const control::ServiceSpec& spec) const;
     /// An instance was restored, and waits for the result of a check.
@@ -154,7 +140,7 @@ public:
     [[nodiscard]] std::size_t size() const { return instances_.size(); }
     /// It is one of the first kServicesMax services that were registered since the start.
     [[nodiscard]] bool has_had(const std::string& name) const { return names_had_.contains(name); }
-    [[nodiscard]] const std::optional<Drain>& host_drain() const { return host_drain_; }
+    [[nodiscard]] const Drains& drains() const { return drains_; }
     [[nodiscard]] const Health& health() const { return health_; }
     /// What host `self` must publish about each instance.
     [[nodiscard]] Entries entries(MemberId self) const;
@@ -162,8 +148,6 @@ public:
     /// The instances and checks of the host that may need a note, which has no time and no text
     /// yet.
     [[nodiscard]] std::vector<std::pair<std::string, InstanceNote>> troubles(Instant now) const;
-    /// The drains with an end, in the civil time of this host.
-    [[nodiscard]] std::vector<MaintenanceWindow> windows() const;
     /// See control::role_check_of.
     [[nodiscard]] bool is_standby(const std::string& id) const;
     /// The text for the note of such an instance, without secrets.
@@ -180,7 +164,6 @@ private:
     };
     struct Instance {
         Registration registration;
-        ProgramIds ids{};
         Bytes published{};
         std::map<HolderId, Holder> holders{};
         /// It began to stop while nobody held it. That ends with its registration or process.
@@ -208,8 +191,6 @@ private:
     };
 
     [[nodiscard]] Outcome<Instance*> known(const std::string& id);
-    [[nodiscard]] std::set<std::string> drains_of_ended_parts(const std::string& id) const;
-    [[nodiscard]] Outcome<void> restore(const std::string& id);
     void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
     void remove(const std::string& id);
     [[nodiscard]] Former former_of(const std::string& id) const;
@@ -218,17 +199,9 @@ private:
     /// What has happened to this id since stands, whatever becomes of earlier writes.
     void forget_undos(const std::string& id);
     void tell(const Instance& instance, control::HoldNews news);
-    void limit_drains();
-    /// The service that an id belongs to: that of the instance that has it, else the one that was
-    /// drained by it, else the one with that name, else that of the first program that can answer.
-    [[nodiscard]] std::string_view service_of(const std::string& id) const;
-    [[nodiscard]] bool answers_to(const Instance& instance, const std::string& id) const;
     [[nodiscard]] std::optional<std::string> predecessor_of(const Registration& wanted) const;
     [[nodiscard]] static bool is_stopping(const Instance& instance);
-    [[nodiscard]] const Drain* own_drain_of(const Instance& instance) const;
     [[nodiscard]] std::optional<Drain> drain_of(const Instance& instance) const;
-    /// Sorted, with one entry for each instance.
-    [[nodiscard]] std::vector<std::string> services_of_host() const;
     /// Its role check does not pass.
     [[nodiscard]] bool lacks_role(const std::string& id) const;
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
@@ -242,9 +215,7 @@ private:
     ServiceStore store_;
     Health health_;
     std::map<std::string, Instance> instances_;
-    /// By id. Of ids without an instance at most kServicesMax: the oldest makes room.
-    std::map<std::string, Drain> drains_;
-    std::optional<Drain> host_drain_;
+    Drains drains_;
     std::uint32_t next_number_ = 1;
     std::set<std::string> names_had_;
     HolderId last_holder_ = 0;

@@ -214,8 +214,8 @@ TEST_F(ProgramsTest, only_a_living_one_on_another_port_keeps_the_id) {
     EXPECT_EQ(start(81, 1), "web");
     EXPECT_EQ(start(81, 1), "web");
     EXPECT_EQ(start(82, 2), "web-82");
-    EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", "web-82"}));
-    EXPECT_EQ(local->ids_of("web-81"), std::vector<std::string>{"web"});
+    EXPECT_EQ(local->drains().ids_of("web"), (std::vector<std::string>{"web", "web-82"}));
+    EXPECT_EQ(local->drains().ids_of("web-81"), std::vector<std::string>{"web"});
     local->process_ended(moment, "web", "");
     EXPECT_EQ(start(82, 3), "web-82");
     EXPECT_EQ(start(83, 4), "web");
@@ -557,11 +557,11 @@ struct SimilarIdsTest : ProgramsTest {
 
 TEST_F(SimilarIdsTest, a_drain_spares_other_services_also_when_its_instance_is_gone) {
     run("web-82", "web-82", 82);
-    EXPECT_TRUE(local->ids_of("web").empty());
+    EXPECT_TRUE(local->drains().ids_of("web").empty());
     run("cache", "web-83", 83);
     start(81, 1);
     start(84, 2);
-    EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", "web-84"}));
+    EXPECT_EQ(local->drains().ids_of("web"), (std::vector<std::string>{"web", "web-84"}));
     take_out("web");
     for (const char* id : {"web", "web-84"}) {
         EXPECT_EQ(view(id).status, Status::maintenance);
@@ -597,7 +597,7 @@ TEST_F(SimilarIdsTest, a_second_program_does_not_replace_another_service) {
     start(81, 1);
     const std::string second = start(82, 2);
     EXPECT_EQ(view("web-82").spec.name, "web-82");
-    EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", second}));
+    EXPECT_EQ(local->drains().ids_of("web"), (std::vector<std::string>{"web", second}));
 }
 
 TEST_F(LocalServicesTest, restore_of_a_shared_id_covers_its_programs_that_have_ended) {
@@ -728,15 +728,16 @@ TEST_F(LocalServicesTest, a_maintenance_outlasts_the_daemon_and_the_end_of_its_p
         const std::int64_t until_ms = moment.wall.unix_ms + 5000;
         ASSERT_TRUE(local->maintain(moment, id, control::Maintenance{"disk", {}, 5000}));
         restart();
-        EXPECT_EQ(local->windows(),
+        EXPECT_EQ(local->drains().windows(),
                   (std::vector{MaintenanceWindow{local->find("web")->number, until_ms}}));
         ASSERT_TRUE(local->erase(moment, "web"));
         restart();
-        EXPECT_EQ(local->windows(), (std::vector{MaintenanceWindow{0, until_ms, "web", "disk"}}));
+        EXPECT_EQ(local->drains().windows(),
+                  (std::vector{MaintenanceWindow{0, until_ms, "web", "disk"}}));
         ASSERT_TRUE(local->maintain(moment, id, control::Maintenance{"disk", {}, 9000}));
-        EXPECT_EQ(local->windows().at(0).until_ms, until_ms + 4000);
+        EXPECT_EQ(local->drains().windows().at(0).until_ms, until_ms + 4000);
         ASSERT_TRUE(local->maintain(moment, id, std::nullopt));
-        EXPECT_TRUE(local->windows().empty());
+        EXPECT_TRUE(local->drains().windows().empty());
     }
 }
 
@@ -746,7 +747,7 @@ TEST_F(LocalServicesTest, one_ended_program_more_than_the_limit_has_no_window) {
     ASSERT_TRUE(local->maintain(moment, "", control::Maintenance{"disk", {}, 5000}));
     for (std::size_t count = 0; count <= kEndedInMaintenanceMax; ++count)
         ASSERT_TRUE(local->erase(moment, std::to_string(count)));
-    EXPECT_EQ(local->windows().size(), kEndedInMaintenanceMax);
+    EXPECT_EQ(local->drains().windows().size(), kEndedInMaintenanceMax);
 }
 
 TEST_F(LocalServicesTest, an_instance_that_fails_only_its_role_check_is_a_standby) {

@@ -80,7 +80,7 @@ void NoteWriter::look_at_instances(Instant now) {
         Note note = is_same ? old->second : Note{.note = {}, .age = {now, std::nullopt, now}};
         // After the restore of its host, an instance stays out until its checks have run.
         if (!is_same && trouble.kind == NoteKind::drained && bulletin_.drain &&
-            !local_.host_drain())
+            !local_.drains().of_host())
             note.age.adopted_ms = bulletin_.drain->since_ms;
         note.note.number = trouble.number;
         note.note.status = trouble.status;
@@ -104,9 +104,9 @@ void NoteWriter::look_at_instances(Instant now) {
 
     const auto before = bulletin_.drain;
     bulletin_.drain.reset();
-    if (const auto& drain = local_.host_drain())
+    if (const auto& drain = local_.drains().of_host())
         bulletin_.drain = {drain->reason, before ? before->since_ms : time_.ms_of(now)};
-    std::vector<MaintenanceWindow> windows = local_.windows();
+    std::vector<MaintenanceWindow> windows = local_.drains().windows();
     correction_ms_ = time_.correction_ms();
     for (MaintenanceWindow& window : windows) window.until_ms += correction_ms_;
     is_changed = std::exchange(bulletin_.windows, windows) != windows || is_changed;

@@ -268,7 +268,7 @@ std::optional<Outcome<void>> Registry::publication_of(std::uint64_t version) con
 }
 
 void Registry::add_conditions(Instant now, std::vector<control::Condition>& found) const {
-    if (const auto& drain = local_.host_drain()) {
+    if (const auto& drain = local_.drains().of_host()) {
         found.push_back({control::ConditionKind::host_in_maintenance,
                          {overlay_},
                          "an operator has taken all services of this host out: " + drain->reason,
