@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <fmt/core.h>
-#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -103,12 +102,12 @@ void LocalServices::add(Instant now, Registration registration,
 
 void LocalServices::remove(const std::string& id) {
     tell(instances_.at(id), control::HoldNews::removed);
-    unstored_.merge(drains_.remove_instance(id));
+    writes_.mark_dirty(drains_.remove_instance(id));
     outbox_.push(Watch{id, std::nullopt});
-    unstored_.insert(id);
+    writes_.mark_dirty(id);
     health_.remove(id);
     instances_.erase(id);
-    forget_undos(id);
+    writes_.drop_undos(id);
     ++version_;
 }
 
@@ -190,7 +189,7 @@ std::optional<std::string> LocalServices::predecessor_of(const Registration& wan
 Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registration wanted) {
     const std::string id = wanted.spec.id;
     const Registration* const held = find(id);
-    Undo undo{id};
+    PendingWrites::Undo undo{id};
     for (const std::string& going : GV_TRY(room_for(wanted))) {
         outbox_.push(Judged{going, std::nullopt, !health_.ended_at(going)});
         undo.displaced.push_back(former_of(going));
@@ -212,7 +211,7 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     const bool is_same = held != nullptr && wanted == *held;
     // Files are read again at each start, and that must not undo what the checks know.
     if (is_same && wanted.is_file) return finish(moment);
-    if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) unstored_.insert(id);
+    if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) writes_.mark_dirty(id);
     const bool can_be_taken_back = wanted.needs_disk();
     const bool has_moved = held != nullptr && (held->spec.port != wanted.spec.port ||
                                                held->spec.address != wanted.spec.address);
@@ -221,9 +220,9 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     if (has_moved) health_.run_now(moment.now, id);
     const StoreNumber number = finish(moment, Durability::flush);
     if (can_be_taken_back) {
-        undos_.emplace(number, std::move(undo));
+        writes_.set_undo(number, std::move(undo));
     } else {
-        forget_undos(id);
+        writes_.drop_undos(id);
     }
     return number;
 }
@@ -241,18 +240,10 @@ void LocalServices::bring_back(Instant now, Former former) {
     Instance& instance = instances_.at(id);
     instance.earlier = std::move(former.earlier);
     instance.is_stopping = former.is_stopping && instance.holders.empty();
-    unstored_.insert(id);
+    writes_.mark_dirty(id);
 }
 
-void LocalServices::take_back(Instant now, StoreNumber number, Undo undo) {
-    const auto next = std::find_if(undos_.upper_bound(number), undos_.end(),
-                                   [&](const auto& later) { return later.second.id == undo.id; });
-    // It is replaced already, so the write of that registration decides.
-    if (next != undos_.end()) {
-        next->second.replaced = std::move(undo.replaced);
-        std::ranges::move(undo.displaced, std::back_inserter(next->second.displaced));
-        return;
-    }
+void LocalServices::take_back(Instant now, PendingWrites::Undo undo) {
     if (undo.replaced) {
         bring_back(now, *std::move(undo.replaced));
     } else {
@@ -263,10 +254,6 @@ void LocalServices::take_back(Instant now, StoreNumber number, Undo undo) {
         if (going && going->empty() && !instances_.contains(former.registration.spec.id))
             bring_back(now, std::move(former));
     }
-}
-
-void LocalServices::forget_undos(const std::string& id) {
-    std::erase_if(undos_, [&](const auto& entry) { return entry.second.id == id; });
 }
 
 Outcome<LocalServices::StoreNumber> LocalServices::erase(Moment moment, const std::string& id,
@@ -288,7 +275,7 @@ void LocalServices::keep_files(Moment moment, const std::set<std::string>& ids) 
         if (instance.registration.is_file && !ids.contains(id)) gone.push_back(id);
     }
     for (const std::string& id : gone) remove(id);
-    if (GV_MUTANT(store_keeps_replaced)) unstored_.clear();
+    if (GV_MUTANT(store_keeps_replaced)) std::ignore = writes_.begin(Durability::flush);
     finish(moment);
 }
 
@@ -317,7 +304,7 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     if (wanted) {
         drains_.drain(moment.wall, id, *wanted);
     } else {
-        unstored_.merge(GV_TRY(drains_.restore(id)));
+        writes_.mark_dirty(GV_TRY(drains_.restore(id)));
     }
     for (auto& [each, instance] : instances_) {
         if (!id.empty() && std::ranges::count(meant, each) == 0) continue;
@@ -328,12 +315,12 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
         }
         if (id.empty()) continue;
         // A stop that no connection owns may have been given up.
-        if (!wanted && std::exchange(instance.is_stopping, false)) unstored_.insert(each);
+        if (!wanted && std::exchange(instance.is_stopping, false)) writes_.mark_dirty(each);
     }
     for (const std::string& each : were_out) {
         if (!drain_of(instances_.at(each))) health_.distrust(moment.now, each);
     }
-    unstored_.insert(id);
+    writes_.mark_dirty(id);
     ++version_;
     return finish(moment, Durability::flush);
 }
@@ -344,7 +331,7 @@ Outcome<LocalServices::HolderId> LocalServices::hold(Moment moment, const std::s
                                                      control::ServiceOwner owner) {
     Instance& instance = *GV_TRY(known(id));
     // A successor ends the stop that is stored.
-    if (!instance.holders.empty() && is_stopping(instance)) unstored_.insert(id);
+    if (!instance.holders.empty() && is_stopping(instance)) writes_.mark_dirty(id);
     Holder added{.owner = owner, .is_stopping = instance.is_stopping};
     // A session calls this again for each report, and its earlier holder passes on its state.
     for (const auto& [number, holder] : instance.holders) {
@@ -381,7 +368,7 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
         } else {
             health_.disconnected(moment.now, id);
         }
-        unstored_.insert(id);
+        writes_.mark_dirty(id);
     } else if (is_owner_gone && instance.reports.contains(owner)) {
         const bool was_newest = instance.reports.rbegin()->first == owner;
         const std::string check = instance.reports.extract(owner).mapped().check;
@@ -414,7 +401,7 @@ Outcome<void> LocalServices::stop(Moment moment, const std::string& id,
     });
     if (running != instance.holders.end()) running->second.is_stopping = true;
     instance.is_stopping = instance.holders.empty();
-    unstored_.insert(id);
+    writes_.mark_dirty(id);
     ++version_;
     finish(moment);
     return {};
@@ -456,7 +443,7 @@ Outcome<void> LocalServices::report(Moment moment, const std::string& id,
     if (is_first ||
         moment.now >= stored_at->second + std::chrono::milliseconds(check->ttl_ms / 2)) {
         stored_at->second = moment.now;
-        unstored_.insert(id);
+        writes_.mark_dirty(id);
     }
     finish(moment);
     return {};
@@ -501,7 +488,7 @@ void LocalServices::process_ended(Moment moment, const std::string& id, std::str
     }
     instance.is_stopping = false;
     ++version_;
-    unstored_.insert(id);
+    writes_.mark_dirty(id);
     finish(moment);
 }
 
@@ -524,7 +511,7 @@ void LocalServices::listener_seen(Moment moment, const std::string& id) {
         return;
     const control::ServiceCheck check = listener_check();
     health_.add(moment.now, id, {check}, {{.name = check.name, .status = Status::passing}});
-    unstored_.insert(id);
+    writes_.mark_dirty(id);
     finish(moment);
 }
 
@@ -534,21 +521,17 @@ void LocalServices::run_checks(Moment moment, const std::string& id) {
 }
 
 void LocalServices::stored(Moment moment, StoreNumber number, bool is_written) {
-    const auto ended = storing_.extract(number);
-    auto undo = undos_.extract(number);
-    if (is_written || !ended) return;
-    unstored_.merge(ended.mapped());
-    retry_at_ = std::min(retry_at_, moment.now + kStoreRetry);
+    auto undo = writes_.complete(moment.now, number, is_written);
     if (!undo) return;
-    take_back(moment.now, number, std::move(undo.mapped()));
+    take_back(moment.now, *std::move(undo));
     finish(moment);
 }
 
 void LocalServices::freeze(Moment moment) {
     for (const auto& [id, instance] : instances_) {
-        if (!instance.report_stored_at.empty()) unstored_.insert(id);
+        if (!instance.report_stored_at.empty()) writes_.mark_dirty(id);
     }
-    finish(moment, unstored_.empty() ? Durability::lazy : Durability::flush);
+    finish(moment, writes_.has_dirty() ? Durability::flush : Durability::lazy);
     is_frozen_ = true;
 }
 
@@ -567,12 +550,12 @@ void LocalServices::advance(Moment moment) {
             outbox_.push(Tell{number, control::HoldNews::drain});
         }
     }
-    finish(moment, moment.now >= retry_at_ ? Durability::flush : Durability::lazy);
+    finish(moment, moment.now >= writes_.retry_at() ? Durability::flush : Durability::lazy);
 }
 
 Instant LocalServices::deadline() const {
     if (is_frozen_) return kNever;
-    Instant earliest = std::min(health_.deadline(), retry_at_);
+    Instant earliest = std::min(health_.deadline(), writes_.retry_at());
     for (const auto& [id, instance] : instances_) {
         earliest = std::min(earliest, instance.awaits_successor_until);
         for (const auto& [number, holder] : instance.holders)
@@ -592,7 +575,7 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
                     if (!changed.is_only_check)
                         outbox_.push(Judged{changed.service, health_.status_of(changed.service)});
                     if (!find(changed.service)->is_file || !GV_MUTANT(store_keeps_replaced))
-                        unstored_.insert(changed.service);
+                        writes_.mark_dirty(changed.service);
                     ++version_;
                 },
                 [&](const Health::Forgotten& gone) {
@@ -611,11 +594,10 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
             },
             *action);
     }
-    // While the disk fails, only users' commands try it before the pause is over.
-    if (durability == Durability::lazy && (unstored_.empty() || retry_at_ != kNever)) return 0;
-    retry_at_ = kNever;
+    const PendingWrites::Write* const write = writes_.begin(durability);
+    if (write == nullptr) return 0;
     storage::Batch batch{{}, durability};
-    for (const std::string& id : unstored_) {
+    for (const std::string& id : write->ids) {
         if (id.empty()) {
             store_.save(drains_.of_host(), batch);
             continue;
@@ -630,9 +612,8 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
         }
         store_.save(moment, id, instance, batch);
     }
-    storing_[++last_store_] = std::exchange(unstored_, {});
-    outbox_.push(Store{last_store_, std::move(batch)});
-    return last_store_;
+    outbox_.push(Store{write->number, std::move(batch)});
+    return write->number;
 }
 
 // -- Reading --

@@ -14,6 +14,7 @@
 #include "service/drains.hpp"
 #include "service/health.hpp"
 #include "service/notes.hpp"
+#include "service/pending_writes.hpp"
 #include "service/publication.hpp"
 #include "service/stored.hpp"
 
@@ -44,8 +45,7 @@ class LocalServices {
 public:
     using HolderId = std::uint64_t;
     /// Names a `Store`.
-    using StoreNumber = std::uint64_t;
-    static constexpr Duration kStoreRetry = std::chrono::seconds(1);
+    using StoreNumber = PendingWrites::Number;
     /// Programs register within a second after the daemon has started.
     static constexpr Duration kSuccessorTime = std::chrono::seconds(3);
 
@@ -175,29 +175,14 @@ private:
         std::vector<Process> earlier{};
         Instant awaits_successor_until = kNever;
     };
-
-    /// An instance as it was before a registration replaced or removed it.
-    struct Former {
-        Registration registration;
-        std::vector<Health::Memory> checks;
-        std::vector<Process> earlier;
-        bool is_stopping = false;
-    };
-    /// Takes back a registration that is not on the disk yet.
-    struct Undo {
-        std::string id;
-        std::optional<Former> replaced{};
-        std::vector<Former> displaced{};  ///< They had ended.
-    };
+    using Former = PendingWrites::Former;
 
     [[nodiscard]] Outcome<Instance*> known(const std::string& id);
     void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
     void remove(const std::string& id);
     [[nodiscard]] Former former_of(const std::string& id) const;
     void bring_back(Instant now, Former former);
-    void take_back(Instant now, StoreNumber number, Undo undo);
-    /// What has happened to this id since stands, whatever becomes of earlier writes.
-    void forget_undos(const std::string& id);
+    void take_back(Instant now, PendingWrites::Undo undo);
     void tell(const Instance& instance, control::HoldNews news);
     [[nodiscard]] std::optional<std::string> predecessor_of(const Registration& wanted) const;
     [[nodiscard]] static bool is_stopping(const Instance& instance);
@@ -216,18 +201,12 @@ private:
     Health health_;
     std::map<std::string, Instance> instances_;
     Drains drains_;
+    PendingWrites writes_;
     std::uint32_t next_number_ = 1;
     std::set<std::string> names_had_;
     HolderId last_holder_ = 0;
     std::uint64_t version_ = 1;
     bool is_frozen_ = false;
-
-    /// Ids whose stored form is out of date. The empty one stands for the drain of the host.
-    std::set<std::string> unstored_;
-    std::map<StoreNumber, std::set<std::string>> storing_;
-    std::map<StoreNumber, Undo> undos_;  ///< For some of `storing_`.
-    StoreNumber last_store_ = 0;
-    Instant retry_at_ = kNever;
     Outbox<Action> outbox_;
 };
 

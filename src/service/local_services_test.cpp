@@ -450,9 +450,9 @@ TEST_F(LocalServicesTest, a_removal_that_the_disk_refused_is_written_later) {
     drain();
     is_disk_full = true;
     ASSERT_TRUE(local->erase(moment, "web"));
-    pass(LocalServices::kStoreRetry);
+    pass(PendingWrites::kRetryPause);
     is_disk_full = false;
-    pass(LocalServices::kStoreRetry);
+    pass(PendingWrites::kRetryPause);
     restart();
     EXPECT_EQ(local->size(), 0U);
 }

@@ -130,7 +130,7 @@ struct RegistryTest : ::testing::Test {
     }
     /// The disk works again, and then the daemon restarts.
     void recover() {
-        moment.now += LocalServices::kStoreRetry;
+        moment.now += PendingWrites::kRetryPause;
         drain();
         while (!storing.empty()) answer(/*is_written=*/true);
         start();
