@@ -93,6 +93,12 @@ void KeyHistory::replace(const std::string& key, Row row) {
     rows_.emplace(key, std::move(row));
 }
 
+control::KeyVersion KeyHistory::deletion(std::int64_t now_ms, std::optional<Tombstone> tombstone) {
+    // Only the tombstone of a deletion says who has removed the value, and when.
+    if (!tombstone || tombstone->has_expired) return {.at_ms = now_ms, .is_deleted = true};
+    return {.at_ms = tombstone->at_ms, .is_deleted = true, .writer = tombstone->writer};
+}
+
 void KeyHistory::observe(const std::string& key, control::KeyVersion present) {
     for (const auto& [prefix, before_ms] : wiped_before_ms_) {
         if (key.starts_with(prefix) && present.at_ms < before_ms) return;

@@ -50,9 +50,20 @@ public:
         return written_ms < started_ms || now_ms - written_ms > kLateMs;
     }
 
+    /// What the map keeps of a value that is gone.
+    struct Tombstone {
+        std::int64_t at_ms = 0;
+        MemberId writer{};
+        bool has_expired = false;  ///< The other fields are then those of the value's write.
+    };
+    /// The version of a key that the map does not have. Counters and sets leave no tombstone.
+    [[nodiscard]] static control::KeyVersion deletion(std::int64_t now_ms,
+                                                      std::optional<Tombstone> tombstone);
+
     /// `present` has the whole value; this sets its hash and cuts it. Only for a covered key.
     void observe(const std::string& key, control::KeyVersion present);
-    /// Removes the older versions below the prefix, and ignores such versions from now on.
+    /// Removes the older versions below the prefix, and ignores such versions from now on. Call it
+    /// before `observe`: a wiped key is then not recorded as deleted.
     void wipe(const std::string& prefix, std::int64_t before_ms);
     /// The writes that make the disk equal to this. Often there are none.
     [[nodiscard]] storage::Batch take_writes();

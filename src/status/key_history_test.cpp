@@ -130,6 +130,28 @@ TEST_F(KeyHistoryTest, a_wipe_removes_the_older_values_below_its_prefix_from_the
     EXPECT_EQ(disk.size(), 2U);
 }
 
+TEST_F(KeyHistoryTest, a_wiped_key_is_not_recorded_as_deleted) {
+    put("flags/secret/a", "on");
+    put("flags/other", "on");
+    history.wipe("flags/secret/", ++now_ms);
+    for (const char* key : {"flags/secret/a", "flags/other"})
+        history.observe(key, KeyHistory::deletion(++now_ms, std::nullopt));
+    EXPECT_EQ(values("flags/secret/a"), Texts());
+    EXPECT_EQ(values("flags/other"), (Texts{"(deleted)", "on"}));
+}
+
+TEST(KeyDeletion, has_the_time_and_writer_of_its_tombstone_unless_the_value_has_expired) {
+    const auto origin = [](std::optional<KeyHistory::Tombstone> tombstone) {
+        const control::KeyVersion version = KeyHistory::deletion(900, tombstone);
+        EXPECT_TRUE(version.is_deleted);
+        return std::pair(version.at_ms, version.writer);
+    };
+    using Origin = std::pair<std::int64_t, MemberId>;
+    EXPECT_EQ(origin(KeyHistory::Tombstone{500, MemberId(7)}), Origin(500, MemberId(7)));
+    EXPECT_EQ(origin(KeyHistory::Tombstone{500, MemberId(7), true}), Origin(900, MemberId()));
+    EXPECT_EQ(origin(std::nullopt), Origin(900, MemberId()));
+}
+
 TEST_F(KeyHistoryTest, rows_that_are_damaged_or_of_another_prefix_are_erased) {
     for (const char* key : {"flags/a", "flags/b", "flags/bad"}) put(key, "on");
     save();

@@ -41,17 +41,14 @@ control::KeyVersion KeyRecorder::present_version(const std::string& key) const {
     const protocol::Moment moment = node.moment(pump_.loop.now());
     auto entry = node.state().find(moment, key);
     if (!entry) {
-        control::KeyVersion gone{.at_ms = static_cast<std::int64_t>(moment.unix_ms),
-                                 .is_deleted = true};
-        // The tombstone of a value says who has deleted it, and when.
         const auto cell = node.state().cells().find({key, protocol::CellKind::value, {}});
         const auto* const value =
             cell ? std::get_if<protocol::ValueContent>(&cell->content) : nullptr;
-        if (value != nullptr && value->is_deleted && value->expires_ms == 0) {
-            gone.at_ms = protocol::wall_of(cell->stamp).unix_ms;
-            gone.writer = value->writer;
-        }
-        return gone;
+        std::optional<status::KeyHistory::Tombstone> tombstone;
+        if (value != nullptr && value->is_deleted)
+            tombstone = {protocol::wall_of(cell->stamp).unix_ms, value->writer,
+                         value->expires_ms != 0};
+        return status::KeyHistory::deletion(static_cast<std::int64_t>(moment.unix_ms), tombstone);
     }
     control::KeyVersion version{.at_ms = protocol::wall_of(entry->version).unix_ms,
                                 .value = std::move(entry->value),
