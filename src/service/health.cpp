@@ -476,6 +476,18 @@ Instant Health::deadline() const {
 
 // -- Reading --
 
+std::set<std::string_view> Health::not_passing() const {
+    const auto passes = [](const Check& check) {
+        return check.status == Status::passing && !check.is_distrusted;
+    };
+    std::set<std::string_view> names;
+    for (const auto& [name, service] : services_) {
+        if (service.status != Status::passing || !std::ranges::all_of(service.checks, passes))
+            names.emplace_hint(names.end(), name);
+    }
+    return names;
+}
+
 Status Health::status_of(const std::string& service) const {
     return services_.at(service).status;
 }

@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -147,6 +148,8 @@ public:
     /// their last resort. It is no `Changed`, because it is neither logged nor stored.
     [[nodiscard]] bool take_damped_change();
 
+    /// The services that do not pass, or have a check that does not pass or is distrusted.
+    [[nodiscard]] std::set<std::string_view> not_passing() const;
     /// Of a service that was added.
     [[nodiscard]] Status status_of(const std::string& service) const;
     [[nodiscard]] std::vector<control::CheckView> checks_of(Instant now,

@@ -69,6 +69,7 @@ LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServic
         if (is_living_program(id))
             outbox_.push(Watch{id, instance.registration.process, /*is_inherited=*/true});
     }
+    renew_due();
 }
 
 Outcome<LocalServices::Instance*> LocalServices::known(const std::string& id) {
@@ -146,24 +147,29 @@ Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wa
         return instance.published.size() + 1 - varint_size(instance.registration.number);
     };
     std::size_t count = 1;
-    std::set<std::tuple<Instant, std::int64_t, std::string>> weakest;
     for (const auto& [id, instance] : instances_) {
         if (id == spec.id) continue;
         ++count;
         bytes += size_of(instance);
+    }
+    const auto fits = [&] { return count <= kServicesMax && bytes <= kServicesBytesMax; };
+    std::vector<std::string> going;
+    if (fits()) return going;
+    std::set<std::tuple<Instant, std::int64_t, std::string>> weakest;
+    for (const auto& [id, instance] : instances_) {
+        if (id == spec.id) continue;
         const Registration& other = instance.registration;
         const auto ended_at = health_.ended_at(id);
         if (ended_at || (wanted.is_file && !other.is_file))
             weakest.emplace(ended_at.value_or(kNever), -std::int64_t{other.number}, id);
     }
-    std::vector<std::string> going;
     for (const auto& [at, age, id] : weakest) {
-        if (count <= kServicesMax && bytes <= kServicesBytesMax) break;
+        if (fits()) break;
         going.push_back(id);
         --count;
         bytes -= size_of(instances_.at(id));
     }
-    if (count <= kServicesMax && bytes <= kServicesBytesMax) return going;
+    if (fits()) return going;
     return refuse(
         Refusal::Code::over_limit,
         count > kServicesMax
@@ -501,6 +507,7 @@ void LocalServices::process_missing(Moment moment, const std::string& id, Port p
         return process_ended(moment, id, "its process has ended while the daemon was away");
     instance.awaits_successor_until =
         moment.now + (is_watched(instance.registration) ? kSuccessorTime : Health::kReconnectMax);
+    renew_due();
     ++version_;
 }
 
@@ -554,14 +561,16 @@ void LocalServices::advance(Moment moment) {
 }
 
 Instant LocalServices::deadline() const {
-    if (is_frozen_) return kNever;
-    Instant earliest = std::min(health_.deadline(), writes_.retry_at());
+    return is_frozen_ ? kNever : std::min(due_, writes_.retry_at());
+}
+
+void LocalServices::renew_due() {
+    due_ = health_.deadline();
     for (const auto& [id, instance] : instances_) {
-        earliest = std::min(earliest, instance.awaits_successor_until);
+        due_ = std::min(due_, instance.awaits_successor_until);
         for (const auto& [number, holder] : instance.holders)
-            earliest = std::min(earliest, holder.ask_to_end_at);
+            due_ = std::min(due_, holder.ask_to_end_at);
     }
-    return earliest;
 }
 
 LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durability) {
@@ -594,6 +603,7 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
             },
             *action);
     }
+    renew_due();
     const PendingWrites::Write* const write = writes_.begin(durability);
     if (write == nullptr) return 0;
     storage::Batch batch{{}, durability};
@@ -731,9 +741,27 @@ Entries LocalServices::entries(MemberId self) const {
     return entries;
 }
 
+std::vector<std::string> LocalServices::ids_in_doubt() const {
+    const std::set<std::string_view> not_passing = health_.not_passing();
+    const bool is_host_failing = worst_host_check() != nullptr;
+    std::vector<std::string> ids;
+    for (const auto& [id, instance] : instances_) {
+        if (is_host_failing || instance.registration.spec.is_host_check ||
+            not_passing.contains(id) || instance.awaits_successor_until != kNever ||
+            drain_of(instance))
+            ids.push_back(id);
+    }
+    return ids;
+}
+
 PublishedStatuses LocalServices::statuses() const {
     PublishedStatuses statuses;
     for (const auto& [id, instance] : instances_) {
+        if (!instance.registration.spec.is_host_check)
+            statuses.add(instance.registration.number, Status::passing);
+    }
+    for (const std::string& id : ids_in_doubt()) {
+        const Instance& instance = instances_.at(id);
         const Registration& registration = instance.registration;
         if (registration.spec.is_host_check) continue;
         const Status status = status_of(id, instance);
@@ -762,7 +790,8 @@ PublishedStatuses LocalServices::statuses() const {
 
 std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instant now) const {
     std::vector<std::pair<std::string, InstanceNote>> found;
-    for (const auto& [id, instance] : instances_) {
+    for (const std::string& id : ids_in_doubt()) {
+        const Instance& instance = instances_.at(id);
         InstanceNote note{.number = instance.registration.number,
                           .status = status_of(id, instance)};
         const std::optional<Instant> ended_at = health_.ended_at(id);

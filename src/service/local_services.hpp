@@ -190,10 +190,14 @@ private:
     /// Its role check does not pass.
     [[nodiscard]] bool lacks_role(const std::string& id) const;
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
+    /// The checks of the host, and the instances of which there may be more to say than that they
+    /// pass. The ids are sorted.
+    [[nodiscard]] std::vector<std::string> ids_in_doubt() const;
     /// The id of the one with the worst status; null if all pass.
     [[nodiscard]] const std::string* worst_host_check() const;
     /// Of one that is not available: only damping or timeouts keep it out.
     [[nodiscard]] bool may_work(const std::string& id) const;
+    void renew_due();
     /// Ends an input: passes on what the checks say, and stores what has changed.
     StoreNumber finish(Moment moment, storage::Durability durability = storage::Durability::lazy);
 
@@ -207,6 +211,9 @@ private:
     HolderId last_holder_ = 0;
     std::uint64_t version_ = 1;
     bool is_frozen_ = false;
+    /// The earliest timer of the instances and their checks. Drivers ask for the deadline after
+    /// every input of any machine, so each input of this one computes it once.
+    Instant due_ = kNever;
     Outbox<Action> outbox_;
 };
 
