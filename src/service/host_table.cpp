@@ -315,10 +315,6 @@ Entries HostTable::own_entries() const {
     if (found == hosts_.end()) return entries;
     const HostRecord& host = found->second;
     if (host.described) entries[{self_, EntryKind::host}] = host.described->content;
-    for (const auto& [id, instance] : host.instances) {
-        entries.emplace_hint(entries.end(), EntryName{self_, EntryKind::instance, id},
-                             instance.held.content);
-    }
     for (const auto& [id, note] : host.notes) entries[note_name(self_, id)] = note.content;
     if (host.reported) entries[{self_, EntryKind::statuses}] = host.reported->content;
     return entries;

@@ -88,7 +88,7 @@ public:
     /// kAbandonedMax. Only one host gets them, the living one with the lowest id: it removes them
     /// for all.
     [[nodiscard]] std::vector<EntryName> abandoned(Instant now) const;
-    /// What the map has of our own host, and how it is described as a member.
+    /// What the map has of our own host beside its instances, and how it is described as a member.
     [[nodiscard]] Entries own_entries() const;
     [[nodiscard]] const HostDescription* own_description() const;
     /// The marks of readers that the map has of our own host.

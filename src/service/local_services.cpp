@@ -731,14 +731,14 @@ std::vector<control::OwnService> LocalServices::list(Instant now) const {
     return views;
 }
 
-Entries LocalServices::entries(MemberId self) const {
-    Entries entries;
+InstanceContents LocalServices::contents() const {
+    InstanceContents contents;
+    contents.reserve(instances_.size());
     for (const auto& [id, instance] : instances_) {
-        if (instance.registration.spec.is_host_check) continue;
-        entries.emplace_hint(entries.end(), EntryName{self, EntryKind::instance, id},
-                             instance.published);
+        if (!instance.registration.spec.is_host_check)
+            contents.emplace_back(id, instance.published);
     }
-    return entries;
+    return contents;
 }
 
 std::vector<std::string> LocalServices::ids_in_doubt() const {

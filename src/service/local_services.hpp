@@ -142,8 +142,8 @@ public:
     [[nodiscard]] bool has_had(const std::string& name) const { return names_had_.contains(name); }
     [[nodiscard]] const Drains& drains() const { return drains_; }
     [[nodiscard]] const Health& health() const { return health_; }
-    /// What host `self` must publish about each instance.
-    [[nodiscard]] Entries entries(MemberId self) const;
+    /// What this host must publish about each instance. Valid until the next input.
+    [[nodiscard]] InstanceContents contents() const;
     [[nodiscard]] PublishedStatuses statuses() const;
     /// The instances and checks of the host that may need a note, which has no time and no text
     /// yet.
@@ -152,7 +152,7 @@ public:
     [[nodiscard]] bool is_standby(const std::string& id) const;
     /// The text for the note of such an instance, without secrets.
     [[nodiscard]] std::string reason_of(Instant now, const std::string& id) const;
-    /// Rises whenever `entries`, `statuses` or `troubles` may have changed.
+    /// Rises whenever `contents`, `statuses` or `troubles` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
 private:

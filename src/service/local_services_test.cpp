@@ -504,7 +504,7 @@ TEST_F(LocalServicesTest, a_check_of_the_host_counts_for_all_instances_and_is_no
     EXPECT_EQ(local->reason_of(moment.now, "web"),
               "the check 'memory' of its host is critical: full");
     EXPECT_EQ(view("_check:disk").status, Status::passing);
-    EXPECT_EQ(local->entries(MemberId(1)).size(), 1U);
+    EXPECT_EQ(local->contents().size(), 1U);
     EXPECT_FALSE(local->maintain(moment, "_check:memory", control::Maintenance{"no"}));
     ASSERT_TRUE(local->erase(moment, "_check:memory"));
     EXPECT_EQ(status(), Status::passing);

@@ -13,16 +13,6 @@ namespace {
 
 using ContentsById = std::map<std::string_view, ByteView>;
 
-crypto::Digest digest_of_contents(const ContentsById& contents) {
-    Bytes text;
-    Writer writer(text);
-    for (const auto& [id, content] : contents) {
-        writer.sized_text(id);
-        writer.sized_text(as_text(content));
-    }
-    return crypto::sha256(text);
-}
-
 /// The last change of each entry of one host.
 struct HostChanges {
     EntryChange description;
@@ -49,17 +39,28 @@ bool is_proven(std::string_view overlay, const HostTable& held, MemberId host,
     // An audit brings nothing new, and must check no signature.
     if (news < 2) return false;
     const ByteView description = as_bytes(changes.description.entry->value);
-    return manifest_in(crypto::unverified_content(description)) == digest_of_contents(contents) &&
+    return manifest_in(crypto::unverified_content(description)) ==
+               digest_of_instances({contents.begin(), contents.end()}) &&
            crypto::open_signed(host, signed_place(overlay, changes.description.key), description);
 }
 
 }  // namespace
 
+crypto::Digest digest_of_instances(const InstanceContents& instances) {
+    Bytes text;
+    Writer writer(text);
+    for (const auto& [id, content] : instances) {
+        writer.sized_text(id);
+        writer.sized_text(as_text(content));
+    }
+    return crypto::sha256(text);
+}
+
 std::optional<crypto::Digest> manifest_of(const Entries& instances) {
     if (instances.size() < kManifestInstancesMin) return std::nullopt;
-    ContentsById contents;
-    for (const auto& [name, content] : instances) contents.emplace(name.id, content);
-    return digest_of_contents(contents);
+    InstanceContents contents;
+    for (const auto& [name, content] : instances) contents.emplace_back(name.id, content);
+    return digest_of_instances(contents);
 }
 
 ProvenEntries proven_by_manifests(std::string_view overlay, const HostTable& held,

@@ -19,6 +19,8 @@ namespace grapevine::service {
 /// For fewer instances, the manifest would save less than its bytes cost.
 inline constexpr std::size_t kManifestInstancesMin = 3;
 
+/// `instances`: all those of one host.
+[[nodiscard]] crypto::Digest digest_of_instances(const InstanceContents& instances);
 /// `instances`: all those of one host, and no other entry.
 [[nodiscard]] std::optional<crypto::Digest> manifest_of(const Entries& instances);
 

@@ -147,7 +147,9 @@ struct EntryName {
 };
 /// The contents of entries, without their signatures.
 using Entries = std::map<EntryName, Bytes>;
-/// The same before it is known whether each could be encoded.
+/// The ids and contents of instances of one host, sorted by id.
+using InstanceContents = std::vector<std::pair<std::string_view, ByteView>>;
+/// Entries before it is known whether each could be encoded.
 using EncodedEntries = std::map<EntryName, Result<Bytes>>;
 /// Changes of entries. Nothing: it is removed.
 using EntryWrites = std::vector<std::pair<EntryName, std::optional<Bytes>>>;

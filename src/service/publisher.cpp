@@ -1,13 +1,20 @@
 #include "service/publisher.hpp"
 
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/mutant.hpp"
 
 namespace grapevine::service {
 
-void Publisher::want(Entries entries, std::uint64_t version) {
-    has_news_ = has_news_ || entries != wanted_;
+void Publisher::want(Entries entries, const std::optional<crypto::Digest>& instances,
+                     std::uint64_t version) {
+    const auto others = std::views::filter(
+        [](const auto& entry) { return entry.first.kind != EntryKind::instance; });
+    has_news_ = has_news_ || instances != wanted_instances_ ||
+                !std::ranges::equal(entries | others, wanted_ | others);
+    wanted_instances_ = instances;
     wanted_ = std::move(entries);
     wanted_version_ = version;
     is_due_ = true;

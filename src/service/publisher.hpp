@@ -34,8 +34,10 @@ public:
         std::uint64_t repairs = 0;  ///< Publications without a change on this host.
     };
 
-    /// What should be there. `version` rises from call to call.
-    void want(Entries entries, std::uint64_t version);
+    /// What should be there. `version` rises from call to call. Instances that are right may be
+    /// left out both here and in `see`, so `instances` has the digest of all, if there are any.
+    void want(Entries entries, const std::optional<crypto::Digest>& instances,
+              std::uint64_t version);
     /// What is there; nothing while that is not known.
     void see(std::optional<Entries> entries);
     /// Writes the statuses once more, although they are there.
@@ -58,12 +60,13 @@ private:
     [[nodiscard]] EntryWrites difference(const Entries& seen) const;
 
     Entries wanted_;
+    std::optional<crypto::Digest> wanted_instances_;
     std::optional<Entries> seen_;
     std::uint64_t wanted_version_ = 0;
     std::uint64_t published_version_ = 0;
     std::optional<std::uint64_t> writing_;  ///< The version that is being written.
     bool is_due_ = false;                   ///< An input has come since the last comparison.
-    bool has_news_ = false;                 ///< `wanted_` has changed since the last write.
+    bool has_news_ = false;                 ///< The wish has changed since the last write.
     bool must_repeat_ = false;
     Instant not_before_{};
     std::optional<Refusal> failure_;

@@ -23,7 +23,7 @@ struct PublisherTest : ::testing::Test {
 };
 
 TEST_F(PublisherTest, it_writes_the_difference_once_it_knows_what_is_there) {
-    publisher.want(wanted, 1);
+    publisher.want(wanted, crypto::Digest{1}, 1);
     EXPECT_EQ(writes(), EntryWrites());
     EXPECT_EQ(publisher.published_version(), 0U);
     publisher.see(Entries{{named("db"), {1}}, {named("old"), {3}}});
@@ -36,7 +36,7 @@ TEST_F(PublisherTest, it_writes_the_difference_once_it_knows_what_is_there) {
 }
 
 TEST_F(PublisherTest, repairs_keep_a_pause_and_changes_of_this_host_do_not) {
-    publisher.want(wanted, 1);
+    publisher.want(wanted, crypto::Digest{1}, 1);
     publisher.see(wanted);
     EXPECT_EQ(writes(), EntryWrites());
     publisher.see(Entries());
@@ -44,13 +44,22 @@ TEST_F(PublisherTest, repairs_keep_a_pause_and_changes_of_this_host_do_not) {
     publisher.written(now, {});
     EXPECT_EQ(writes(), EntryWrites()) << "another member has removed them again";
     EXPECT_EQ(publisher.deadline(), now + Publisher::kRepairPause);
-    publisher.want({{named("web"), {4}}}, 2);
+    publisher.want({{named("web"), {4}}}, crypto::Digest{2}, 2);
     EXPECT_EQ(writes().size(), 1U);
     EXPECT_EQ(publisher.counters().repairs, 1U);
 }
 
+TEST_F(PublisherTest, an_instance_that_was_left_out_as_right_and_is_wrong_now_is_a_repair) {
+    publisher.want({}, crypto::Digest{1}, 1);
+    publisher.see(Entries());
+    EXPECT_EQ(writes(), EntryWrites());
+    publisher.want(wanted, crypto::Digest{1}, 1);
+    EXPECT_EQ(writes().size(), 2U);
+    EXPECT_EQ(publisher.counters().repairs, 1U);
+}
+
 TEST_F(PublisherTest, a_refused_write_is_reported_and_repeated) {
-    publisher.want(wanted, 1);
+    publisher.want(wanted, crypto::Digest{1}, 1);
     publisher.see(Entries());
     EXPECT_EQ(writes().size(), 2U);
     publisher.written(now, refuse(Refusal::Code::over_limit, "the map is full", ""));

@@ -45,6 +45,27 @@ void add_forbidden(const OwnRole& own, const std::string& overlay, const control
          permitted.error().cure});
 }
 
+/// Adds the instances in which `own` and the map differ, each to the side that has it.
+void add_differing(const InstanceContents& own, MemberId self, const HostRecord& record,
+                   Entries& wanted, Entries& published) {
+    const auto add = [self](Entries& entries, std::string_view id, ByteView content) {
+        entries[{self, EntryKind::instance, std::string(id)}].assign(content.begin(),
+                                                                     content.end());
+    };
+    auto next = own.begin();
+    for (const auto& [id, instance] : record.instances) {
+        for (; next != own.end() && next->first < id; ++next)
+            add(wanted, next->first, next->second);
+        if (next != own.end() && next->first == id) {
+            const ByteView content = (next++)->second;
+            if (as_text(content) == as_text(instance.held.content)) continue;
+            add(wanted, id, content);
+        }
+        add(published, id, instance.held.content);
+    }
+    for (; next != own.end(); ++next) add(wanted, next->first, next->second);
+}
+
 }  // namespace
 
 Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store,
@@ -131,9 +152,13 @@ void Registry::advance(Moment moment) {
     selector_.advance(moment.now);
     time_.follow(moment);
     if (follower_.is_loaded() && !fed_.is_loaded) {
-        const Entries published = catalogue_.host_table().own_entries();
+        const HostTable& table = catalogue_.host_table();
+        const Entries published = table.own_entries();
         notes_.adopt(moment.now, published);
         for (const auto& [name, content] : published) loaded_.insert(name.id);
+        if (const auto own = table.records().find(self_); own != table.records().end()) {
+            for (const auto& [id, instance] : own->second.instances) loaded_.insert(id);
+        }
         // A server may have ended or recovered while the daemon was away, or since a backup of the
         // state folder. Only now is its address known.
         for (const control::OwnService& own : local_.list(moment.now))
@@ -191,18 +216,21 @@ void Registry::feed_publisher() {
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
-    Entries wanted = local_.entries(self_);
+    InstanceContents instances = local_.contents();
     // They stay registered, so a wider role needs no new registration.
     if (const control::Role* const role = follower_.own_role().binding()) {
-        std::erase_if(wanted, [&](const auto& entry) {
-            return !role->permits_service(local_.find(entry.first.id)->spec.name);
+        std::erase_if(instances, [&](const auto& each) {
+            return !role->permits_service(local_.find(std::string(each.first))->spec.name);
         });
     }
+    const auto digest =
+        instances.empty() ? std::nullopt : std::optional(digest_of_instances(instances));
+    const auto manifest = instances.size() < kManifestInstancesMin ? std::nullopt : digest;
     EncodedEntries encoded;
     const bool is_missed = is_in_use() || should_return;
     // The description also says that this host is expected, to those that start after its death.
     if (is_missed || ((has_joined || has_services_) && !has_left_ && !is_restarting_))
-        encoded[{self_, EntryKind::host}] = encode(*description, manifest_of(wanted));
+        encoded[{self_, EntryKind::host}] = encode(*description, manifest);
     notes_.add_entries(self_, encoded);
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
@@ -215,7 +243,9 @@ void Registry::feed_publisher() {
         statuses.tcp = tcp_;
         encoded[{self_, EntryKind::statuses}] = encode(statuses);
     }
-    Entries published = catalogue_.host_table().own_entries();
+    Entries wanted;
+    Entries published = table.own_entries();
+    add_differing(instances, self_, own->second, wanted, published);
     unencoded_.reset();
     for (auto& [name, content] : encoded) {
         if (content) {
@@ -226,7 +256,7 @@ void Registry::feed_publisher() {
         // Without the entry, other hosts would conclude that there is nothing to report.
         if (const auto last = published.find(name); last != published.end()) wanted.insert(*last);
     }
-    publisher_.want(std::move(wanted), present.local);
+    publisher_.want(std::move(wanted), digest, present.local);
     publisher_.see(std::move(published));
 }
 
