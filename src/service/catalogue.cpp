@@ -48,18 +48,34 @@ void Catalogue::set_self(MemberId self) {
     table_.set_self(self);
     if (former == table_.records().end() || former->first == self) return;
     ++own_version_;
-    touched_.insert(former->first);
+    touch_all_instances(former->first);
     lists_.drop_rows(former->second);
     for (auto& [id, instance] : former->second.instances) instance.index = wake(*instance.name);
 }
 
 HostRecords::iterator Catalogue::host_at(Instant now, MemberId id) {
     if (id == table_.self()) ++own_version_;
-    touched_.insert(id);
+    touch(id);
     const auto [found, is_new] = table_.records().try_emplace(id);
     if (is_new) found->second.since = now;
     if (is_new && is_settled_) found->second.known_since = now;
     return found;
+}
+
+void Catalogue::touch(MemberId host, std::string_view id) {
+    InstanceScope& scope = touched_.try_emplace(host, std::in_place).first->second;
+    if (scope && !id.empty()) scope->emplace(id);
+}
+
+Catalogue::Touched Catalogue::take_touched() {
+    for (auto& [id, scope] : touched_) {
+        // The instances of a host that is not plainly there depend on each other, and on others.
+        const auto host = table_.records().find(id);
+        if (host == table_.records().end() || host->second.status != control::MemberStatus::alive ||
+            host->second.retirement)
+            scope.reset();
+    }
+    return std::exchange(touched_, {});
 }
 
 // -- Entries --
@@ -67,7 +83,7 @@ HostRecords::iterator Catalogue::host_at(Instant now, MemberId id) {
 void Catalogue::take_expectation(const Entry& entry) {
     const std::string& name = entry.name.id;
     unloaded_.erase(name);
-    touched_.insert(kNobody);
+    touch(kNobody);
     const auto is_expected = [&] {
         return expected_.contains(name) && expected_.at(name).retired_ms == 0;
     };
@@ -98,6 +114,8 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     if (entry.name.kind == EntryKind::expectation) return take_expectation(entry);
     const auto found = host_at(now, entry.name.host);
     if (entry.name.kind == EntryKind::instance) return take_instance(now, found, entry);
+    if (entry.name.kind == EntryKind::bulletin || entry.name.kind == EntryKind::retirement)
+        touch_all_instances(entry.name.host);
     HostRecord& host = found->second;
     std::optional<HeldEntry> held;
     if (entry.content) {
@@ -138,10 +156,12 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     }
     if (held.has_value() != host.reported.has_value()) lists_.drop_rows(host);
     if (before.has_readers() != host.statuses.has_readers()) saved_.note_change(found->first);
-    for (auto& [id, instance] : host.instances) {
-        if (instance.is_consul &&
-            before.checks_of(instance.number) != host.statuses.checks_of(instance.number))
-            renew(instance);
+    if (before.checks != host.statuses.checks) {
+        for (auto& [id, instance] : host.instances) {
+            if (instance.is_consul &&
+                before.checks_of(instance.number) != host.statuses.checks_of(instance.number))
+                renew(instance);
+        }
     }
     host.reported = std::move(held);
     host.reported_version = entry.version;
@@ -163,6 +183,7 @@ void Catalogue::take_trouble(HostRecords::iterator found, const std::string& id,
     const auto note_before = is_listed ? host.note_of(id) : std::nullopt;
     host.notes.erase(id);
     if (held) host.notes.emplace(id, *std::move(held));
+    touch(found->first, id);
     // Its status is the same, but readers may have to fail over now.
     if (is_listed && table_.is_excused(found->first, id) != was_excused)
         wake(*instance->second.name);
@@ -238,6 +259,7 @@ void Catalogue::remove(Instant now, HostRecords::iterator host, const std::strin
     wake(*instance.name);
     lists_.remove({host->first, id}, instance);
     lists_.note_registration();
+    touch(host->first, id);
     host->second.removed_at = now;
     host->second.breaks.erase(instance.number);
     host->second.instances.erase(found);
@@ -296,6 +318,7 @@ std::optional<MemberId> Catalogue::end_load(Instant now, MemberId first, std::si
 
 void Catalogue::take_member(Instant now, const control::MemberView& member) {
     const auto found = host_at(now, member.id);
+    touch_all_instances(member.id);
     HostRecord& host = found->second;
     const bool is_here = control::is_present(member.status);
     if (is_here != host.is_present() || !host.status) {
@@ -419,7 +442,7 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
                        const HostDescription* description) {
     const MemberId id = found->first;
     HostRecord& host = found->second;
-    touched_.insert(id);
+    touch(id);
     table_.follow_reads(id, host);
     if (!host.is_member || id == table_.self()) host.open_description();
     // A retirement ends with the return of its host, also before the entry is removed. A death of
@@ -487,6 +510,8 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
 void Catalogue::derive(Instant now, HostRecords::iterator host, const std::string& id,
                        InstanceRecord& instance, bool is_changed) {
     const Status published = host->second.statuses.status_of(instance.number);
+    // The facts of these can change while they stand as before: by a note, or by their own vote.
+    if (published != Status::passing || !instance.external.empty()) touch(host->first, id);
     if (!instance.external.empty()) {
         const VisibleHost& visible = host->second.visible;
         const Vote vote{published, visible.is_up, visible.status == control::MemberStatus::alive,
@@ -543,7 +568,7 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
     }
     instance.standing = standing;
     lists_.count(facts, instance);
-    touched_.insert(host->first);
+    touch(host->first, id);
     instance.row.reset();
     instance.index = wake(*instance.name);
     saved_.note_change(host->first);
@@ -587,7 +612,7 @@ void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,
         if (&other == &instance || std::exchange(other.is_hidden, true)) continue;
         --size_;
         lists_.uncount(other);
-        touched_.insert(place.first);
+        touch(place.first, place.second);
         if (was_hidden && other.standing.status == instance.standing.status)
             instance.standing.since = other.standing.since;
         outbox_.push(Removed{lists_.view_of(place.first, other_host, place.second, other, now)});

@@ -160,8 +160,10 @@ public:
     /// Rises with each new status of a member, also a suspicion, for which no index rises.
     [[nodiscard]] std::uint64_t members_version() const { return members_version_; }
 
-    /// The hosts whose facts may have changed since the last call; kNobody for `expected`.
-    [[nodiscard]] std::set<MemberId> take_touched() { return std::exchange(touched_, {}); }
+    using Touched = std::map<MemberId, InstanceScope>;
+    /// The hosts whose facts may have changed since the last call, and the instances that this can
+    /// concern; kNobody for `expected`.
+    [[nodiscard]] Touched take_touched();
     /// Gives a service a new index, because its readers should get another answer.
     void renew_index(const std::string& name) {
         if (lists_.contains(name)) wake(name);
@@ -194,6 +196,9 @@ public:
 
 private:
     HostRecords::iterator host_at(Instant now, MemberId id);
+    /// Without an id, only what is said of the host itself may have changed.
+    void touch(MemberId host, std::string_view id = {});
+    void touch_all_instances(MemberId host) { touched_[host].reset(); }
     void take_expectation(const Entry& entry);
     void take_instance(Instant now, HostRecords::iterator host, const Entry& entry);
     void take_trouble(HostRecords::iterator found, const std::string& id,
@@ -236,7 +241,7 @@ private:
     std::size_t size_ = 0;                           ///< Without those that are hidden.
     std::set<std::pair<Instant, MemberId>> timers_;  ///< `HostRecord::due`, unless that is never.
     bool is_settled_ = false;
-    std::set<MemberId> touched_;
+    Touched touched_;
     Outbox<Action> outbox_;
 };
 

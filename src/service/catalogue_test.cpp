@@ -814,5 +814,17 @@ TEST_F(CatalogueTest, a_namesake_is_reported_while_it_lives_and_a_predecessor_is
     }
 }
 
+TEST_F(CatalogueTest, a_registration_touches_only_its_instance_and_a_member_touches_all) {
+    member(kOther, control::MemberStatus::alive);
+    put(kOther, "db", {.number = 1, .name = "db"});
+    take(kOther, "", encode(PublishedStatuses{.next_number = 2}).value());
+    EXPECT_EQ(catalogue.take_touched().at(kOther), std::nullopt);
+    put(kOther, "web", {.number = 2, .name = "web"});
+    take(kOther, "", encode(PublishedStatuses{.next_number = 3}).value());
+    EXPECT_EQ(catalogue.take_touched().at(kOther), std::set<std::string>{"web"});
+    take(kOther, "db", std::nullopt);
+    EXPECT_EQ(catalogue.take_touched().at(kOther), std::set<std::string>{"db"});
+}
+
 }  // namespace
 }  // namespace grapevine::service::catalogue_test

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,9 @@ enum class Presence : std::uint8_t {
     forgotten,
 };
 
+/// The ids of some instances of one host, which it may not have any more. Nothing: all of them.
+using InstanceScope = std::optional<std::set<std::string>>;
+
 struct InstanceFacts {
     std::string id;
     std::string service;
@@ -33,6 +37,7 @@ struct InstanceFacts {
     bool is_optional = false;
     std::int64_t maintenance_until_ms = 0;  ///< Of a drain with an end.
     bool is_only_damped = false;            ///< See HostRecord::is_only_damped.
+    bool is_external = false;
 };
 
 struct HostFacts {

@@ -192,7 +192,7 @@ std::optional<control::ServiceHost> HostTable::own_namesake(Instant now) const {
     return std::nullopt;
 }
 
-std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
+std::optional<HostFacts> HostTable::facts_of(MemberId id, const InstanceScope& scope) const {
     const auto found = hosts_.find(id);
     if (found == hosts_.end()) return std::nullopt;
     const HostRecord& host = found->second;
@@ -214,15 +214,23 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
         facts.since = host.reported->written;
     if (const auto held = host.notes.find(""); held != host.notes.end())
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
-    facts.instances.reserve(host.instances.size());
-    for (const auto& [instance_id, instance] : host.instances) {
+    facts.instances.reserve(scope ? scope->size() : host.instances.size());
+    const auto add = [&](const std::string& instance_id, const InstanceRecord& instance) {
         const auto& windows = facts.bulletin.windows;
         const auto window = std::ranges::find(windows, instance.number, &MaintenanceWindow::number);
         facts.instances.push_back(InstanceFacts{
             instance_id, *instance.name, instance.needs, host.statuses.status_of(instance.number),
             instance.standing.since, host.note_of(instance_id), instance.held.written,
             instance.is_optional, window == windows.end() ? 0 : window->until_ms,
-            host.is_only_damped(instance)});
+            host.is_only_damped(instance), !instance.external.empty()});
+    };
+    if (!scope) {
+        for (const auto& [instance_id, instance] : host.instances) add(instance_id, instance);
+        return facts;
+    }
+    for (const std::string& each : *scope) {
+        if (const auto held = host.instances.find(each); held != host.instances.end())
+            add(each, held->second);
     }
     return facts;
 }

@@ -66,7 +66,8 @@ public:
     /// Its host says that it has ended on purpose, or has not opened its port yet.
     [[nodiscard]] bool is_excused(MemberId host, const std::string& id) const;
     /// With what this host says of the external instances that it checks.
-    [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
+    [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id,
+                                                    const InstanceScope& scope = {}) const;
     /// The hosts that may have readers of this service, also those whose daemon is silent.
     [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
     using Turn = ReadingHosts::Turn;

@@ -97,7 +97,7 @@ public:
     [[nodiscard]] NoteWriter& notes() { return notes_; }
     [[nodiscard]] OverlayTime& time() { return time_; }
     /// See Catalogue::take_touched.
-    [[nodiscard]] std::set<MemberId> take_touched() { return catalogue_.take_touched(); }
+    [[nodiscard]] Catalogue::Touched take_touched() { return catalogue_.take_touched(); }
 
     void advance(Moment moment);
     [[nodiscard]] Instant deadline() const;

@@ -361,9 +361,7 @@ std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
 
 HostFacts ServiceLists::merged(HostFacts facts) const {
     const HostRecord& host = table_.records().at(facts.id);
-    if (std::ranges::all_of(host.instances,
-                            [](const auto& each) { return each.second.external.empty(); }))
-        return facts;
+    if (std::ranges::none_of(facts.instances, &InstanceFacts::is_external)) return facts;
     std::erase_if(facts.instances,
                   [&](const InstanceFacts& each) { return host.instances.at(each.id).is_hidden; });
     for (InstanceFacts& each : facts.instances) {

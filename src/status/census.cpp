@@ -1,6 +1,7 @@
 #include "status/census.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "control/choice/choice.hpp"
 
@@ -27,22 +28,38 @@ service::HostFacts Census::without_calm(service::HostFacts facts, std::string_vi
     return facts;
 }
 
-void Census::take(const service::HostFacts& facts) {
-    forget(facts.id);
+void Census::take(const service::HostFacts& facts, const service::InstanceScope& scope) {
+    if (!scope) forget(facts.id);
     Counted& counted = hosts_[facts.id];
-    counted.instances.reserve(facts.instances.size());
+    std::vector<CalmInstance>& calm = counted.calm;
+    const auto place_of = [&](const std::string& id) {
+        return std::ranges::lower_bound(calm, id, {}, &CalmInstance::id);
+    };
+    if (scope) {
+        unlist(facts.id, counted);
+        for (const std::string& id : *scope) {
+            counted.troubled.erase(id);
+            const auto found = place_of(id);
+            if (found == calm.end() || found->id != id) continue;
+            uncount(*found);
+            calm.erase(found);
+        }
+    }
+    calm.reserve(facts.instances.size());
     for (const service::InstanceFacts& each : facts.instances) {
-        if (!is_calm(facts, each)) continue;
+        if (!is_calm(facts, each)) {
+            counted.troubled.insert(each.id);
+            continue;
+        }
         const Registration added{each.needs, each.is_optional, each.registered, facts.id};
         const auto service = services_.try_emplace(each.service).first;
         std::vector<Registration>& all = service->second.registrations;
         all.insert(std::ranges::upper_bound(all, added.key(), {}, &Registration::key), added);
         service->second.optional += added.is_optional ? 1 : 0;
-        counted.instances.emplace_back(service, added);
+        calm.insert(place_of(each.id), {each.id, service, added});
     }
     if (facts.id == self_ || facts.presence != service::Presence::alive || facts.has_retirement ||
-        facts.bulletin != service::Bulletin() ||
-        counted.instances.size() < facts.instances.size()) {
+        facts.bulletin != service::Bulletin() || !counted.troubled.empty()) {
         listed_.insert(facts.id);
         return;
     }
@@ -55,18 +72,26 @@ void Census::take(const service::HostFacts& facts) {
 void Census::forget(MemberId host) {
     const auto found = hosts_.find(host);
     if (found == hosts_.end()) return;
-    for (const auto& [service, removed] : found->second.instances) {
-        std::vector<Registration>& all = service->second.registrations;
-        all.erase(std::ranges::lower_bound(all, removed.key(), {}, &Registration::key));
-        service->second.optional -= removed.is_optional ? 1 : 0;
-        if (all.empty()) services_.erase(service);
-    }
-    if (const auto zone = found->second.zone) {
+    for (const CalmInstance& instance : found->second.calm) uncount(instance);
+    unlist(host, found->second);
+    hosts_.erase(found);
+}
+
+void Census::uncount(const CalmInstance& instance) {
+    const auto& [id, service, removed] = instance;
+    std::vector<Registration>& all = service->second.registrations;
+    all.erase(std::ranges::lower_bound(all, removed.key(), {}, &Registration::key));
+    service->second.optional -= removed.is_optional ? 1 : 0;
+    if (all.empty()) services_.erase(service);
+}
+
+/// The host then counts neither as calm nor as listed.
+void Census::unlist(MemberId host, Counted& counted) {
+    if (const auto zone = std::exchange(counted.zone, std::nullopt)) {
         if (--(*zone)->second == 0) zones_.erase(*zone);
         calm_before_self_ -= host < self_ ? 1 : 0;
     }
     listed_.erase(host);
-    hosts_.erase(found);
 }
 
 Calm Census::calm(const service::OverlayTime& time) const {

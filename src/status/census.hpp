@@ -24,7 +24,7 @@ namespace grapevine::status {
 /// neither a bulletin nor a retirement. The other hosts are *listed*.
 ///
 /// Nothing calm changes with time or with another host, so it is enough to pass on each host whose
-/// facts have changed. It needs about 60 bytes for each calm instance.
+/// facts have changed. It needs about 90 bytes for each calm instance.
 class Census {
 public:
     Census(MemberId self, std::string zone_label)
@@ -32,8 +32,9 @@ public:
     Census(const Census&) = delete;
     Census& operator=(const Census&) = delete;
 
-    /// Replaces what was counted of this host. `facts` has external instances as they are listed.
-    void take(const service::HostFacts& facts);
+    /// Replaces what was counted of this host and of its instances in `scope`. `facts` has these,
+    /// and external ones as they are listed.
+    void take(const service::HostFacts& facts, const service::InstanceScope& scope = {});
     void forget(MemberId host);
 
     [[nodiscard]] const std::set<MemberId>& listed() const { return listed_; }
@@ -62,10 +63,19 @@ private:
     };
     using Services = std::map<std::string, Service>;
     using Zones = std::map<std::string, std::uint64_t>;
+    struct CalmInstance {
+        std::string id;
+        Services::iterator service;
+        Registration registration;
+    };
     struct Counted {
         std::optional<Zones::iterator> zone;  ///< Of a calm host.
-        std::vector<std::pair<Services::iterator, Registration>> instances;
+        std::vector<CalmInstance> calm;       ///< By id.
+        std::set<std::string> troubled;       ///< The ids of its other instances.
     };
+
+    void uncount(const CalmInstance& instance);
+    void unlist(MemberId host, Counted& counted);
 
     MemberId self_;
     std::string zone_label_;

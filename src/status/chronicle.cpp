@@ -95,7 +95,8 @@ bool Chronicle::Turn::is(const std::string& key, Event event) const {
 
 // -- Comparing --
 
-void Chronicle::compare(std::int64_t now_ms, const HostView& host, Look look) {
+void Chronicle::compare(std::int64_t now_ms, const HostView& host, Look look,
+                        const service::InstanceScope& scope) {
     if (host.presence == service::Presence::forgotten) return;
     const Turn turn{now_ms, host, look, hosts_[host.id]};
     compare_member(turn);
@@ -105,8 +106,11 @@ void Chronicle::compare(std::int64_t now_ms, const HostView& host, Look look) {
         compare_instance(turn, instance);
     }
     // What a host that has gone said last is not known to be true or over.
-    if (host.is_present()) compare_bulletin(turn);
-    end_absent(turn);
+    if (host.is_present()) {
+        compare_bulletin(turn);
+        end_conditions(turn);
+    }
+    end_absent(turn, scope);
 }
 
 bool Chronicle::is_catching_up(std::int64_t now_ms, MemberId host) const {
@@ -221,38 +225,55 @@ void Chronicle::compare_bulletin(const Turn& turn) {
     }
 }
 
-void Chronicle::end_absent(const Turn& turn) {
+void Chronicle::end_conditions(const Turn& turn) {
     const HostView& host = turn.host;
     std::set<std::string> conditions;
     for (const control::Condition& each : host.bulletin.conditions)
         conditions.insert(condition_key(each));
-    for (const auto& [key, subject] : turn.subjects) {
+    for (auto each = turn.subjects.lower_bound(std::string(1, kConditionSubject));
+         each != turn.subjects.end() && each->first.front() == kConditionSubject; ++each) {
+        const auto& [key, subject] = *each;
+        if (subject.event != Event::began || conditions.contains(key)) continue;
         const std::string name = key.substr(1);
-        if (subject.event == Event::began && host.is_present() && !conditions.contains(key)) {
-            const std::size_t blank = name.find(' ');
-            control::Condition ended;
-            ended.name = name.substr(0, blank);
-            ended.subject = name.substr(blank + 1);
-            record(turn, key,
-                   {.event = Event::ended,
-                    .name = ended.name,
-                    .text = headline_of(ended, host.name) + " is over"});
-        }
-        const bool is_listed = key.front() == kInstanceSubject && subject.event != Event::removed;
-        if (!is_listed || std::ranges::binary_search(host.instances, name, {}, &InstanceView::id))
-            continue;
+        const std::size_t blank = name.find(' ');
+        control::Condition ended;
+        ended.name = name.substr(0, blank);
+        ended.subject = name.substr(blank + 1);
+        record(turn, key,
+               {.event = Event::ended,
+                .name = ended.name,
+                .text = headline_of(ended, host.name) + " is over"});
+    }
+}
+
+void Chronicle::end_absent(const Turn& turn, const service::InstanceScope& scope) {
+    const HostView& host = turn.host;
+    bool has_absent = false;
+    const auto look_for = [&](const std::string& key, Subject& subject) {
+        const std::string id = key.substr(1);
+        subject.is_absent = !std::ranges::binary_search(host.instances, id, {}, &InstanceView::id);
+        if (!subject.is_absent) return;
+        has_absent = true;
+        if (subject.event == Event::removed) return;
         record(turn, key,
                {.event = Event::removed,
                 .service = subject.service,
-                .name = name,
-                .text = instance_text(subject.service, name, host.name) + " was deregistered"});
-    }
-    const auto is_removed = [&](const auto& entry) {
-        return entry.second.event == Event::removed &&
-               !std::ranges::binary_search(host.instances, std::string_view(entry.first).substr(1),
-                                           {}, &InstanceView::id);
+                .name = id,
+                .text = instance_text(subject.service, id, host.name) + " was deregistered"});
+        subject.is_absent = true;  // `record` may have replaced the subject.
     };
-    if (std::ranges::count_if(turn.subjects, is_removed) > kRemovedKept)
+    if (scope) {
+        for (const std::string& id : *scope) {
+            const auto found = turn.subjects.find(kInstanceSubject + id);
+            if (found != turn.subjects.end()) look_for(found->first, found->second);
+        }
+    } else {
+        for (auto& [key, subject] : turn.subjects) {
+            if (key.front() == kInstanceSubject) look_for(key, subject);
+        }
+    }
+    const auto is_removed = [](const auto& entry) { return entry.second.is_absent; };
+    if (has_absent && std::ranges::count_if(turn.subjects, is_removed) > kRemovedKept)
         std::erase_if(turn.subjects, is_removed);
 }
 

@@ -28,7 +28,7 @@ public:
     /// interest.
     static constexpr std::uint32_t kReconfigurationStreakMax = 40;
     static constexpr std::int64_t kCalmMs = 10LL * 60 * 1000;
-    /// Deregistered instances of one host whose streaks are kept. Each comparison of the host reads
+    /// Deregistered instances of one host whose streaks are kept. Each deregistration there reads
     /// them, and a loop that registers new ids makes thousands before the next sweep.
     static constexpr std::ptrdiff_t kRemovedKept = 512;
     /// After a partition, the entries of a host arrive up to this much later than its return.
@@ -47,7 +47,9 @@ public:
     /// `history` outlives it.
     explicit Chronicle(History& history);
 
-    void compare(std::int64_t now_ms, const HostView& host, Look look);
+    /// `host` has its instances in `scope`. The others are as they were at the last comparison.
+    void compare(std::int64_t now_ms, const HostView& host, Look look,
+                 const service::InstanceScope& scope = {});
     /// It has just returned, so `compare` leaves out its instances and must be called again.
     [[nodiscard]] bool is_catching_up(std::int64_t now_ms, MemberId host) const;
     /// The host is not known any more.
@@ -84,6 +86,7 @@ private:
         History::Number fold = 0;      ///< The entry that takes further changes; 0: none.
         std::string service{};
         control::Severity worst = control::Severity::info;  ///< Of this streak.
+        bool is_absent = false;  ///< Its host did not have this instance at the last comparison.
     };
     /// By a letter for the kind, and a name.
     using Subjects = std::map<std::string, Subject>;
@@ -102,7 +105,8 @@ private:
     void compare_instance(const Turn& turn, const InstanceView& instance);
     void compare_drain(const Turn& turn, const InstanceView& instance);
     void compare_bulletin(const Turn& turn);
-    void end_absent(const Turn& turn);
+    void end_conditions(const Turn& turn);
+    void end_absent(const Turn& turn, const service::InstanceScope& scope);
     /// Completes `entry`. Without a time it happened now.
     void record(const Turn& turn, const std::string& key, control::HistoryEntry entry);
 

@@ -190,6 +190,17 @@ TEST_F(HistoryTest,
     EXPECT_EQ(texts(), (Texts{"a died", "web on a is lost", "web on a crashed", "a returned"}));
 }
 
+TEST_F(HistoryTest, a_comparison_of_some_instances_does_not_miss_the_others) {
+    const auto look_at = [&](const std::string& id) {
+        chronicle->compare(now_ms += 1000, host, Chronicle::Look::later, std::set{id});
+    };
+    host.instances = {{"db", "db", 0, InstanceState::passing}};
+    look_at("db");
+    host.instances.clear();
+    look_at("db");
+    EXPECT_EQ(texts(), (Texts{"db on a is available", "db on a was deregistered"}));
+}
+
 TEST_F(HistoryTest, a_failover_ends_with_its_daemon) {
     chronicle->add(now_ms, host, service::Selector::Shift{"web", true, "why"});
     save();

@@ -371,7 +371,7 @@ void Watch::end(Instant now) {
 }
 
 void Watch::advance(Instant now) {
-    const std::set<MemberId> touched = registry_.take_touched();
+    service::Catalogue::Touched touched = registry_.take_touched();
     if (is_closed_) return;
     const service::Follower& follower = registry_.follower();
     if (!follower.is_loaded() && !follower.is_settled()) {
@@ -382,14 +382,16 @@ void Watch::advance(Instant now) {
     if (!is_recording_) begin(now);
     if (!is_settled_ && follower.is_settled()) settle(now);
     if (is_settled_ && !census_->is_for(registry_.self(), zone_label_)) count_all();
-    for (const MemberId id : touched) look_at(now, id);
+    for (auto& [id, scope] : touched) look_at(now, id, std::move(scope));
     take_changes(now);
 }
 
-void Watch::look_at(Instant now, MemberId id) {
+void Watch::look_at(Instant now, MemberId id, service::InstanceScope scope) {
+    // The last comparison of such a host may have left its instances out.
+    if (!is_settled_ || catching_up_.contains(id)) scope.reset();
     const service::Catalogue& catalogue = registry_.catalogue();
-    auto facts = catalogue.host_table().facts_of(id);
-    if (is_settled_ && facts) census_->take(catalogue.lists().merged(*facts));
+    auto facts = catalogue.host_table().facts_of(id, scope);
+    if (is_settled_ && facts) census_->take(catalogue.lists().merged(*facts), scope);
     if (is_settled_ && !facts) census_->forget(id);
     std::optional<HostView> host;
     if (facts) host = view_of(*std::move(facts), registry_.time(), zone_label_);
@@ -405,7 +407,7 @@ void Watch::look_at(Instant now, MemberId id) {
     if (!host) return chronicle_.forget(id);
     if (registry_.catalogue().host_table().names().namesakes(host->name).size() > 1)
         are_dismissals_old_ = true;
-    chronicle_.compare(ms_of(now), *host, Chronicle::Look::later);
+    chronicle_.compare(ms_of(now), *host, Chronicle::Look::later, scope);
     if (chronicle_.is_catching_up(ms_of(now), id)) catching_up_.insert(id);
 }
 

@@ -130,7 +130,7 @@ private:
     void follow_use(Instant now);
     void begin(Instant now);
     void settle(Instant now);
-    void look_at(Instant now, MemberId id);
+    void look_at(Instant now, MemberId id, service::InstanceScope scope = {});
     void end(Instant now);
     void take_changes(Instant now);
     void save(Instant now);
