@@ -318,6 +318,8 @@ public:
     /// belongs to the id: it outlives the registration, and ends only when it is taken back.
     virtual void maintain(const std::string& id, std::optional<Maintenance> wanted,
                           Reply<void> reply) = 0;
+    /// Calls `visit` with the `spec` of each of `list_own`, without a copy. It must change nothing.
+    virtual void visit_own(const std::function<void(const ServiceSpec&)>& visit) const = 0;
 };
 
 /// "10.0.0.7:80", "[::1]:80"; without a port only the address.

@@ -80,6 +80,9 @@ public:
     [[nodiscard]] std::vector<control::OwnService> list_own() const override {
         return registry_.local().list(driver_.now());
     }
+    void visit_own(const std::function<void(const control::ServiceSpec&)>& visit) const override {
+        registry_.local().visit(visit);
+    }
     [[nodiscard]] Outcome<control::OwnService> find_own(const std::string& id) const override;
     [[nodiscard]] Refusal with_hint(Refusal refusal, const std::string& id) const override;
     [[nodiscard]] std::optional<std::string> host_drain() const override;

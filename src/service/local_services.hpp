@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -137,6 +138,9 @@ public:
     [[nodiscard]] bool is_living_program(const std::string& id) const;
     [[nodiscard]] Outcome<control::OwnService> view_of(Instant now, const std::string& id) const;
     [[nodiscard]] std::vector<control::OwnService> list(Instant now) const;
+    void visit(const std::function<void(const control::ServiceSpec&)>& each) const {
+        for (const auto& [id, instance] : instances_) each(instance.registration.spec);
+    }
     [[nodiscard]] std::size_t size() const { return instances_.size(); }
     /// It is one of the first kServicesMax services that were registered since the start.
     [[nodiscard]] bool has_had(const std::string& name) const { return names_had_.contains(name); }

@@ -307,23 +307,24 @@ Outcome<void> keep_checks(const Call& call, const OwnService& old, ServiceSpec& 
 }
 
 /// A report names only the check, so its id must lead to one service.
-Attempt<void> check_ids_are_free(const std::vector<OwnService>& all, const ServiceSpec& spec) {
-    for (const OwnService& other : all) {
-        if (other.spec.id == spec.id) continue;
+Attempt<void> check_ids_are_free(const Call& call, const ServiceSpec& spec) {
+    if (spec.checks.empty()) return {};
+    std::string taken;
+    call.services->visit_own([&](const ServiceSpec& other) {
         for (const ServiceCheck& check : spec.checks) {
             const auto has_its_id = [&](const ServiceCheck& each) {
-                return check_id_of(other.spec, each) == check.name;
+                return check_id_of(other, each) == check.name;
             };
-            if (std::ranges::none_of(other.spec.checks, has_its_id)) continue;
-            const std::string owner = other.spec.is_host_check
-                                          ? "the host"
-                                          : fmt::format("the service \"{}\"", other.spec.id);
-            return refuse(Refusal::Code::invalid,
-                          fmt::format("{} has a check \"{}\" already", owner, check.name),
-                          "choose another id, or leave it out", "CheckID");
+            if (!taken.empty() || other.id == spec.id ||
+                std::ranges::none_of(other.checks, has_its_id))
+                continue;
+            const std::string owner =
+                other.is_host_check ? "the host" : fmt::format("the service \"{}\"", other.id);
+            taken = fmt::format("{} has a check \"{}\" already", owner, check.name);
         }
-    }
-    return {};
+    });
+    if (taken.empty()) return {};
+    return refuse(Refusal::Code::invalid, taken, "choose another id, or leave it out", "CheckID");
 }
 
 Attempt<void> put_service(const Call& call, ServiceSpec spec) {
@@ -338,13 +339,11 @@ Attempt<void> put_service(const Call& call, ServiceSpec spec) {
 Attempt<void> register_service(const Call& call) {
     Registration wanted = GV_TRY(read_service_registration(call.body));
     const bool replaces_checks = GV_TRY(call.query.truth("replace-existing-checks"));
-    std::vector<OwnService> all = call.services->list_own();
-    GV_TRY_VOID(check_ids_are_free(all, wanted.spec));
-    for (OwnService& old : all) {
-        if (replaces_checks || old.spec.id != wanted.spec.id) continue;
+    GV_TRY_VOID(check_ids_are_free(call, wanted.spec));
+    if (auto old = call.services->find_own(wanted.spec.id); old && !replaces_checks) {
         // The client does not know those of an import, and could not remove them.
-        std::erase_if(old.spec.checks, has_default_name);
-        GV_TRY_VOID(keep_checks(call, old, wanted.spec));
+        std::erase_if(old->spec.checks, has_default_name);
+        GV_TRY_VOID(keep_checks(call, *old, wanted.spec));
     }
     return put_service(call, std::move(wanted.spec));
 }
@@ -416,13 +415,13 @@ Attempt<void> register_check(const Call& call) {
     CheckRegistration wanted = GV_TRY(read_check_registration(call.body));
     if (wanted.service_id.empty()) {
         ServiceSpec spec = control::host_check_of(std::move(wanted.check));
-        GV_TRY_VOID(check_ids_are_free(call.services->list_own(), spec));
+        GV_TRY_VOID(check_ids_are_free(call, spec));
         return put_service(call, std::move(spec));
     }
     const OwnService old = GV_TRY(own_service(call, wanted.service_id));
     ServiceSpec spec = old.spec;
     spec.checks = {std::move(wanted.check)};
-    GV_TRY_VOID(check_ids_are_free(call.services->list_own(), spec));
+    GV_TRY_VOID(check_ids_are_free(call, spec));
     GV_TRY_VOID(keep_checks(call, old, spec));
     // The new one goes last.
     std::ranges::rotate(spec.checks, spec.checks.begin() + 1);

@@ -141,6 +141,9 @@ public:
         return handle;
     }
     std::vector<OwnService> list_own() const override { return {}; }
+    void visit_own(const std::function<void(const ServiceSpec&)>& visit) const override {
+        for (const OwnService& own : list_own()) visit(own.spec);
+    }
     std::optional<std::string> host_drain() const override { return std::nullopt; }
     Outcome<OwnService> find_own(const std::string&) const override { return refused(); }
     Refusal with_hint(Refusal refusal, const std::string&) const override { return refusal; }
