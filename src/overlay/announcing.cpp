@@ -1,10 +1,6 @@
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
-#include "base/limits.hpp"
-#include "base/reader.hpp"
-#include "crypto/hash.hpp"
 #include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
 #include "wire/native/announcement.hpp"
@@ -42,33 +38,17 @@ std::vector<Endpoint> candidates_of(const wire::MemberRecord& record, const Endp
 
 }  // namespace
 
-bool Overlay::is_alive(MemberId member) const {
-    const protocol::Member* known = node_.membership().find(member);
-    return known != nullptr && known->is_present();
-}
-
 void Overlay::announce(Instant now) {
     const auto& self = node_.membership().self_record();
     if (self->leaving || ledger().is_evicted(self->member)) return;
     const auto told_at =
         std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch());
-    const Bytes signed_part = native::encode_announcement_signed_part(
-        static_cast<std::uint64_t>(told_at.count()), native::encode_record(*signed_self(self)));
-    Bytes body = native::encode_announcement(signed_part, identity_.sign(signed_part));
-
-    native::AnnouncementHead head;
-    head.key = ring_.sending();
-    Bytes named = body;
-    Writer(named).integer(random_.next());
-    std::ranges::copy_n(crypto::sha256(named).begin(), kAnnouncementSaltBytes, head.salt.begin());
-
-    const auto key = ring_.derive_announcement(head.key, head.salt);
-    assert(key && "the ring derives for its own first key");
-    const native::AnnouncementHeadBytes bytes = native::encode_announcement_head(head);
-    Bytes datagram(bytes.begin(), bytes.end());
-    aead_.seal(*key, 0, bytes, body, datagram);
+    const Bytes signed_part =
+        native::encode_announcement_signed_part(static_cast<std::uint64_t>(told_at.count()),
+                                                native::encode_record(*signer_.signed_self(self)));
+    const Bytes body = native::encode_announcement(signed_part, identity_.sign(signed_part));
     ++counters_.announcements_sent;
-    outbox_.push(Announce{std::move(datagram)});
+    outbox_.push(Announce{sealer_.seal_announcement(body, random_.next())});
 }
 
 void Overlay::announcement(Instant now, const Endpoint& from, ByteView datagram) {
@@ -86,14 +66,9 @@ std::optional<wire::SharedRecord> Overlay::believed(Instant now, ByteView datagr
     const auto head = native::decode_announcement_head(datagram);
     if (!head || !announcements_.take(now))
         return drop_input(counters_.announcements_dropped, std::nullopt);
-    plain_->clear();
-    const auto key = ring_.derive_announcement(head->key, head->salt);
-    const auto opened =
-        key ? aead_.open(*key, 0, datagram.first(native::kAnnouncementHeadBytes),
-                         native::sealed_announcement(datagram), *plain_)
-            : Result<void>(std::unexpected(Error{Error::Code::unauthenticated, "key"}));
-    if (!opened) return drop_input(counters_.announcements_foreign, std::nullopt);
-    const auto body = native::decode_announcement(*plain_);
+    if (!sealer_.open_announcement(datagram, *head))
+        return drop_input(counters_.announcements_foreign, std::nullopt);
+    const auto body = native::decode_announcement(*sealer_.plaintext());
     const auto record = body ? records_->intern(body->record)
                              : Result<wire::SharedRecord>(std::unexpected(body.error()));
     if (!record) return drop_input(counters_.announcements_dropped, std::nullopt);

@@ -21,11 +21,23 @@ void Overlay::finish(Instant now) {
     do {
         drain_gates(now);
         while (auto action = node_.poll()) apply(now, *action);
-        follow_ring(now);
-        follow_rollout(now);
+        drain_admin(now);
     } while (node_.has_actions() || gates_.has_work());
     drain_seeds(now);
     drain_announcer(now);
+}
+
+void Overlay::drain_admin(Instant now) {
+    admin_.follow(now, counters_.bytes_sent);
+    protocol::drain(admin_,
+                    Overloaded{
+                        [&](storage::Batch& batch) { persist(std::move(batch)); },
+                        [&](Administration::RingChanged&) {
+                            sealer_.set_ring(make_ring(settings_, admin_.rotation().ring()));
+                            sessions_.forget_keys();
+                        },
+                        [&](auto& for_users) { outbox_.push(std::move(for_users)); },
+                    });
 }
 
 void Overlay::apply(Instant now, protocol::Node::Action& action) {
@@ -59,7 +71,7 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         [&](Node::PersistNotice& told) {
             persist(storage::save_notice(settings_.name, *told.notice));
         },
-        [&](Node::NoticeTaken& taken) { take_notice(now, *taken.notice); },
+        [&](Node::NoticeTaken& taken) { admin_.obey(now, *taken.notice); },
         [&](Node::WantCopy& want) { outbox_.push(CopyWanted{want.from, routes_of(want.from)}); },
         [&](protocol::OpenConnection& open) { open_connection(now, open.peer); },
         [&](SendOnConnection& send) { send_on_connection(std::move(send)); },
@@ -88,7 +100,7 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
         [&]<typename T>(T& message)
             requires(std::same_as<T, Node::Asked> || std::same_as<T, Node::Gathered>)
         {
-            if (!summaries_.handle(now, node_, message)) outbox_.push(std::move(message));
+            if (!admin_.summaries().handle(now, node_, message)) outbox_.push(std::move(message));
         },
         [&](auto& other) { outbox_.push(std::move(other)); },
         },
@@ -139,7 +151,7 @@ void Overlay::follow_record(Instant now, const protocol::MemberChange& change) {
     if (record.member == identity_.member()) return;
     if (change.kind == protocol::MemberChange::Kind::forgotten) {
         sessions_.retire(record.member);
-        rotation_.forget(record.member);
+        admin_.rotation().forget(record.member);
         return;
     }
     Peer* peer = sessions_.find(record.member);
@@ -221,10 +233,10 @@ void Overlay::advance(Instant now) {
     gates_.advance(now);
     if (announcer_) announcer_->advance(now);
     node_.advance(now);
-    summaries_.advance(now, node_);
+    admin_.summaries().advance(now, node_);
     finish(now);
-    look_at_rotation(now);
-    look_at_rollout(now);
+    admin(now)->advance_rotation(now);
+    admin(now)->advance_rollout(now);
 }
 
 void Overlay::change_self(Instant now, std::string name, std::vector<wire::Label> labels,
@@ -238,6 +250,17 @@ void Overlay::change_self(Instant now, std::string name, std::vector<wire::Label
     next.addresses = settings_.addresses;
     node_.membership(now)->change_self(now, std::move(next));
     finish(now);
+}
+
+void Overlay::set_keys(Instant now, std::vector<crypto::OverlayKey> keys) {
+    if (keys.empty() && !admin_.rotation().plan()) return;
+    settings_.keys = std::move(keys);
+    admin_.rotation().configure(settings_.keys);
+    finish(now);
+}
+
+void Overlay::stored(Instant now) {
+    if (admin_.stored()) finish(now);
 }
 
 }  // namespace grapevine::overlay

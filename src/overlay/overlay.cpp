@@ -4,7 +4,6 @@
 #include <cassert>
 
 #include "base/checksum.hpp"
-#include "crypto/hash.hpp"
 #include "overlay/peers/handshake.hpp"
 #include "wire/native/extensions.hpp"
 
@@ -57,16 +56,43 @@ std::vector<Endpoint> cached_addresses(const Start& start) {
     return addresses;
 }
 
+wire::MemberRecord first_record(const Settings& settings, const crypto::Identity& identity,
+                                const Start& start) {
+    wire::MemberRecord record;
+    record.member = identity.member();
+    record.public_key = identity.public_key();
+    record.incarnation = start.image.incarnation.next();
+    record.boot = start.boot;
+    record.protocol_min = native::kProtocolMin;
+    record.protocol_max = native::kProtocolMax;
+    record.addresses = settings.addresses;
+    record.name = settings.member_name;
+    record.labels = settings.labels;
+    record.extensions =
+        native::encode_boot_key(crypto::BootKey::from_seed(start.boot_key).public_half());
+    if (!settings.operators.empty())
+        native::append_operators_mark(record.extensions,
+                                      admission::mark_of_operators(settings.operators));
+    if (settings.common) {
+        const auto mark = static_cast<std::uint32_t>(mix64(fnv1a(as_bytes(*settings.common))));
+        native::append_settings_mark(record.extensions, mark);
+    }
+    if (settings.has_feeds) native::append_feeds(record.extensions);
+    return record;
+}
+
 }  // namespace
 
 Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> records)
     : settings_(with_operator(std::move(settings), start)),
       identity_(identity_of(start)),
-      node_(first_record(start), own_record(start), first_epoch(start), settings_.protocol,
-            mix64(start.seed), settings_.subscriber_topics, keyed_state_hash(),
-            [this](const wire::Notice& notice) { return judge(notice); }),
+      node_(first_record(settings_, identity_, start), own_record(start), first_epoch(start),
+            settings_.protocol, mix64(start.seed), settings_.subscriber_topics, keyed_state_hash(),
+            [this](const wire::Notice& notice) {
+                if (is_authorised(settings_, notice)) ++judged_count_;
+                return judge(settings_, notice);
+            }),
       twins_(*node_.membership().self_record(), mix64(start.seed + 6)),
-      summaries_(settings_, node_.membership(), mix64(start.seed + 4)),
       seeds_(
           settings_.seeds, cached_addresses(start),
           [this](const Endpoint& endpoint) { return member_at(endpoint) != kNobody; },
@@ -75,23 +101,23 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
               return std::ranges::count(settings_.addresses, endpoint) > 0;
           }),
       records_(std::move(records)),
-      rotation_(restored_rotation(start)),
-      rollout_(restored_rollout()),
-      ring_(make_ring(settings_, rotation_.ring())),
-      pairs_(start.boot_key),
       cookies_(crypto::Secret<32>(start.cookie_secret), kCookieLife),
       boot_(start.boot),
       random_(mix64(start.seed + 2)),
       strangers_(mix64(start.seed + 5)),
-      gates_(settings_, identity_, node_, random_, start.admission, mix64(start.seed + 5)) {
+      gates_(settings_, identity_, node_, random_, start.admission, mix64(start.seed + 5)),
+      admin_(settings_, identity_, node_, gates_, start),
+      sealer_(make_ring(settings_, admin_.rotation().ring()), {identity_.member(), boot_},
+              start.boot_key),
+      votes_(node_.membership(), gates_.ledger(), records_->votes()) {
     node_.set_record_gate(std::bind_front(&Gates::lets_record_in, &gates_));
     twins_.set_original(gates_.is_original());
     if (!settings_.groups.empty()) {
-        announcer_.emplace([this](MemberId member) { return is_alive(member); },
+        announcer_.emplace([this](MemberId member) { return node_.membership().is_peer(member); },
                            mix64(start.seed + 3));
     }
     if (start.started.unix_ms > 0) node_.set_wall(Instant{}, start.started.unix_ms * 1000);
-    if (!rollout_.values().empty()) node_.configure(Instant{}, rollout_.config());
+    if (!admin_.rollout().values().empty()) node_.configure(Instant{}, admin_.rollout().config());
     node_.restore_state({start.state.salt, std::move(start.state.floor), start.state.horizon},
                         start.state.cells, start.state.damaged_ids);
     cached_peers_ = start.image.peers;
@@ -109,39 +135,6 @@ void Overlay::persist_incarnation(Incarnation incarnation) {
     // The epoch changes only together with the incarnation.
     batch.writes.push_back(storage::save_epoch(settings_.name, node_.epoch()));
     persist(std::move(batch));
-}
-
-Rotation Overlay::restored_rotation(const Start& start) {
-    node_.restore_notices(start.image.notices);
-    std::optional<crypto::Secret<32>> stand_in;
-    if (Rotation::state_of(node_, identity_.member()))
-        stand_in = crypto::Secret<32>(crypto::sha256(start.cookie_secret));
-    return Rotation{settings_.keys, start.image.rotation,
-                    node_.notices().find(wire::NoticeKind::rotation), stand_in};
-}
-
-wire::MemberRecord Overlay::first_record(const Start& start) const {
-    wire::MemberRecord record;
-    record.member = identity_.member();
-    record.public_key = identity_.public_key();
-    record.incarnation = start.image.incarnation.next();
-    record.boot = start.boot;
-    record.protocol_min = native::kProtocolMin;
-    record.protocol_max = native::kProtocolMax;
-    record.addresses = settings_.addresses;
-    record.name = settings_.member_name;
-    record.labels = settings_.labels;
-    record.extensions =
-        native::encode_boot_key(crypto::BootKey::from_seed(start.boot_key).public_half());
-    if (!settings_.operators.empty())
-        native::append_operators_mark(record.extensions,
-                                      admission::mark_of_operators(settings_.operators));
-    if (settings_.common) {
-        const auto mark = static_cast<std::uint32_t>(mix64(fnv1a(as_bytes(*settings_.common))));
-        native::append_settings_mark(record.extensions, mark);
-    }
-    if (settings_.has_feeds) native::append_feeds(record.extensions);
-    return record;
 }
 
 // -- Inputs --
@@ -172,9 +165,9 @@ void Overlay::replace_listed_seeds(Instant now, const std::vector<std::string>& 
 }
 
 Instant Overlay::deadline() const {
-    return std::min({node_.deadline(), seeds_.deadline(), next_housekeeping_, rotation_.deadline(),
-                     rollout_.deadline(), summaries_.deadline(), twins_.deadline(),
-                     gates_.deadline(), announcer_ ? announcer_->deadline() : kNever});
+    return std::min({node_.deadline(), seeds_.deadline(), next_housekeeping_, admin_.deadline(),
+                     twins_.deadline(), gates_.deadline(),
+                     announcer_ ? announcer_->deadline() : kNever});
 }
 
 }  // namespace grapevine::overlay

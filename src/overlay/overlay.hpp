@@ -10,7 +10,6 @@
 
 #include "base/bytes.hpp"
 #include "base/containers/sliding_queue.hpp"
-#include "base/containers/spares.hpp"
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
@@ -19,23 +18,20 @@
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
-#include "crypto/aead.hpp"
 #include "crypto/cookie.hpp"
 #include "crypto/identity.hpp"
 #include "crypto/key_ring.hpp"
 #include "discovery/announcer.hpp"
 #include "discovery/seeds.hpp"
-#include "overlay/admin/rollout.hpp"
-#include "overlay/admin/rotation.hpp"
-#include "overlay/admin/summaries.hpp"
+#include "overlay/admin/administration.hpp"
 #include "overlay/admission/gates.hpp"
 #include "overlay/bulk_queue.hpp"
 #include "overlay/limits.hpp"
-#include "overlay/peers/pair_keys.hpp"
 #include "overlay/peers/record_cache.hpp"
+#include "overlay/peers/sealer.hpp"
 #include "overlay/peers/sessions.hpp"
+#include "overlay/peers/signatures.hpp"
 #include "overlay/peers/stranger_gate.hpp"
-#include "overlay/peers/vote_cache.hpp"
 #include "overlay/seen_announcements.hpp"
 #include "overlay/settings.hpp"
 #include "overlay/twins/twins.hpp"
@@ -54,6 +50,12 @@ namespace native = wire::native;
 crypto::KeyRing make_ring(const Settings& settings, std::vector<crypto::OverlayKey> keys);
 /// Hashes of the shared map's entries, under its salt.
 protocol::SharedMap::Hash keyed_state_hash();
+
+/// How the driver must treat a datagram: see `Overlay::Transmit`.
+struct SendFlags {
+    bool is_dependent = false;
+    bool is_bulk = false;
+};
 
 /// One overlay as seen from one host: a node that sends and receives bytes. It adds the codec, the
 /// keys, the sessions and the search for seeds to `protocol::Node`. A machine
@@ -112,22 +114,8 @@ public:
         MemberId from;
         std::vector<Endpoint> addresses;  ///< Of the member, best first.
     };
-    /// A rotation has changed the valid keys.
-    struct KeysChanged {
-        std::uint64_t epoch = 0;
-        RingPlan::Stage stage = RingPlan::Stage::install;
-        KeyId sealing;
-        std::vector<KeyId> held;
-    };
-    /// The settings of the whole overlay (rollout.hpp) have changed, here or elsewhere.
-    struct ConfigChanged {
-        std::uint64_t epoch = 0;    ///< Of the last roll-out.
-        RolloutStage stage{};       ///< Of the last roll-out.
-        std::uint64_t running = 0;  ///< The epoch that we run.
-        bool is_refused = false;    ///< It contains settings that we do not know.
-        bool is_overruled = false;  ///< It replaces one that was proposed here.
-        friend bool operator==(const ConfigChanged&, const ConfigChanged&) = default;
-    };
+    using KeysChanged = Administration::KeysChanged;
+    using ConfigChanged = Administration::ConfigChanged;
     /// Connect to `peer` for feeds, with `key_for_feeds`, and report the outcome to the node.
     struct OpenConnection {
         MemberId peer;
@@ -218,6 +206,8 @@ public:
     protocol::Input<protocol::Node, Overlay> node(Instant now) { return {node_, *this, now}; }
     /// One input to the gates: `overlay.gates(now)->take_rulings(now, rulings)`.
     protocol::Input<Gates, Overlay> gates(Instant now) { return {gates_, *this, now}; }
+    /// One decision of an operator: `overlay.admin(now)->rotate_keys(now, order)`.
+    protocol::Input<Administration, Overlay> admin(Instant now) { return {admin_, *this, now}; }
     void leave(Instant now, wire::Absence absence = wire::Absence::brief);
     void join(Instant now, const std::vector<std::string>& seeds);
     /// See discovery::Seeds::replace_listed.
@@ -228,51 +218,13 @@ public:
     /// Keys that are valid from now on; the first one seals. After a rotation, its keys stay valid
     /// and come first (rotation.hpp).
     void set_keys(Instant now, std::vector<crypto::OverlayKey> keys);
-    /// How to rotate.
-    struct RotationOrder {
-        std::optional<crypto::Secret<32>> key;  ///< The new one. Empty: `fresh`.
-        crypto::Secret<32> fresh;               ///< Random.
-        std::vector<MemberId> without;          ///< At most kRotationWithoutMax.
-        /// Signs in an overlay that names operators; otherwise our own identity signs.
-        const crypto::Signer* signer = nullptr;
-    };
-    /// Begins a rotation, or continues the present one, and drives it to its end. Refused
-    /// (conflict, forbidden, over_limit), with nothing changed, as by `Rotation::begin` and
-    /// `Notices::propose`.
-    Outcome<void> rotate_keys(Instant now, const RotationOrder& order);
-    /// Deletes all of `part` (protocol/notices.hpp) that is older than `wall`, signed by an
-    /// operator. Refused (invalid, and as by `Notices::propose`) with nothing changed.
-    Outcome<protocol::WipeOrder> wipe(Instant now, WallTime wall, const std::string& part,
-                                      const crypto::Signer& signer);
-    /// Signs a held notice again, so that members accept it who do not know its author as an
-    /// operator. Drives an unfinished rotation, and returns settings that are on trial. Refused
-    /// (not_found, forbidden, conflict) with nothing changed.
-    Outcome<void> adopt_notice(Instant now, wire::NoticeKind kind, std::string_view name,
-                               const crypto::Signer& signer);
-    /// Whether its author may sign such a notice today.
-    [[nodiscard]] bool is_authorised(const wire::Notice& notice) const;
-    /// Begins a roll-out, signed by an operator. Returns the number of its configuration epoch.
-    /// Refused, with nothing changed, as by `Rollout::begin` and `Notices::propose`.
-    Outcome<std::uint64_t> propose_settings(Instant now, const RolloutOrder& order,
-                                            const crypto::Signer& signer);
-    /// Replaces the notice with the common settings, which the driver obeys. Refused as by
-    /// `Notices::propose`.
-    Outcome<void> decide_common_settings(Instant now, Bytes body, const crypto::Signer& signer);
-    /// Undoes the last roll-out on all members, whether it has ended or not. The operator signed
-    /// this notice when the roll-out began. Refused as by `Rollout::take_back`.
-    Outcome<void> take_settings_back(Instant now);
-    /// Sets a statement that summarises zones (summaries.hpp), or removes it if its text is empty,
-    /// signed by an operator. Chooses the epoch of the statement. Refused, with nothing changed, as
-    /// by `Summaries::make_notice` and `Notices::propose`.
-    Outcome<void> set_summary(Instant now, protocol::SummaryStatement statement,
-                              const crypto::Signer& signer);
 
     // -- Outputs --
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
     [[nodiscard]] Instant deadline() const;
     /// A driver may return the bytes of a `Transmit` that it has sent, so that their memory is
     /// reused.
-    void give_back(Bytes bytes) { buffers_.give_back(std::move(bytes)); }
+    void give_back(Bytes bytes) { sealer_.give_back(std::move(bytes)); }
     /// The driver has room for so many datagrams of users' events. Further ones wait for the next
     /// call.
     void allow_bulk(Instant now, std::size_t count);
@@ -281,15 +233,13 @@ public:
     [[nodiscard]] const protocol::Node& node() const { return node_; }
     [[nodiscard]] const Sessions& sessions() const { return sessions_; }
     [[nodiscard]] const Settings& settings() const { return settings_; }
-    [[nodiscard]] const Rotation& rotation() const { return rotation_; }
-    [[nodiscard]] const Rollout& rollout() const { return rollout_; }
-    [[nodiscard]] const Summaries& summaries() const { return summaries_; }
+    [[nodiscard]] const Administration& admin() const { return admin_; }
     [[nodiscard]] const admission::Ledger& ledger() const { return gates_.ledger(); }
     [[nodiscard]] const Gates& gates() const { return gates_; }
     /// When it has yielded, the overlay sends nothing any more, and its driver should end it.
     [[nodiscard]] const Twins& twins() const { return twins_; }
     /// To set our own values (`Summaries::set_own`), which causes no action.
-    [[nodiscard]] Summaries& summaries() { return summaries_; }
+    [[nodiscard]] Summaries& summaries() { return admin_.summaries(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] const discovery::Seeds& seeds() const { return seeds_; }
     /// An input. Says hello once, as to a seed.
@@ -350,6 +300,11 @@ private:
         bool is_race = false;
         bool is_trial = false;  ///< Of `try_addresses`.
     };
+    /// The two ends of a datagram.
+    struct AddressPair {
+        Endpoint remote;
+        Endpoint local{};  ///< Unspecified: any of our addresses.
+    };
     /// Of the datagram that a challenge answers: random for a hello, a counter for data.
     enum class Nonce : std::uint8_t { random, guessable };
     /// The member that has sealed a data datagram.
@@ -358,27 +313,20 @@ private:
         unknown,  ///< A holder of the overlay's key; the member cannot be proven, or not yet.
         another,  ///< Not the member: that would have proven the key of the pair.
     };
-    enum class Truth : std::uint8_t { proven, unknown, lie };
     enum class Introducing : std::uint8_t { request, answer };
 
-    // overlay.cpp: construction
-    [[nodiscard]] wire::MemberRecord first_record(const Start& start) const;
-    Rotation restored_rotation(const Start& start);
-    [[nodiscard]] Rollout restored_rollout() const;
-
     // receiving.cpp
-    void receive_data(Instant now, const Endpoint& from, ByteView datagram,
+    void receive_data(Instant now, const AddressPair& path, ByteView datagram,
                       const native::DatagramHeader& header);
-    void accept_data(Instant now, const Endpoint& from, const native::DatagramHeader& header,
+    void accept_data(Instant now, const AddressPair& path, const native::DatagramHeader& header,
                      ByteView sections, Speaker speaker, bool is_proven);
-    void answer_challenge(Instant now, const Endpoint& at, const native::DatagramHeader& header,
-                          const Bytes& sections);
+    void answer_challenge(Instant now, const AddressPair& path,
+                          const native::DatagramHeader& header, const Bytes& sections);
     [[nodiscard]] bool is_impostor(MemberId member, const Endpoint& at);
-    void receive_hello(Instant now, const Endpoint& from, ByteView datagram,
+    void receive_hello(Instant now, const AddressPair& path, ByteView datagram,
                        const native::DatagramHeader& header);
-    void receive_challenge(Instant now, const Endpoint& from, ByteView datagram,
+    void receive_challenge(Instant now, const AddressPair& path, ByteView datagram,
                            const native::DatagramHeader& header);
-    [[nodiscard]] bool holds_key(KeyId key) const;
     bool is_admitted(Instant now, const Endpoint& from, const native::DatagramHeader& header);
     std::optional<crypto::SubKey> stranger_key(Instant now, const Endpoint& from,
                                                const native::DatagramHeader& header);
@@ -401,95 +349,64 @@ private:
     // pairing.cpp
     const wire::MemberRecord* record_of_life(MemberId member, Boot boot);
     PairKey* pair_with(Instant now, MemberId member, Boot boot);
-    const crypto::SubKey* key_to(PairKey& pair, KeyId key, MemberId receiver);
-    const crypto::SubKey* key_from(PairKey& pair, KeyId key, MemberId sender);
-    /// Valid until the next call.
-    ByteView pair_tag(const crypto::SubKey& key, std::uint64_t counter,
-                      const native::AssociatedData& associated, ByteView covered);
     bool is_tagged(Instant now, ByteView datagram, const native::DatagramHeader& header);
     Speaker speaker_of(Instant now, ByteView datagram, const native::DatagramHeader& header,
                        const Session* session);
     bool begins_life(const native::DatagramHeader& header, ByteView sections);
     void look_for_own_record(Instant now, const Endpoint& from, MemberId sender, ByteView sections);
-    void tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header);
-    void tell_former_life(Instant now, const Endpoint& to, const native::DatagramHeader& header);
+    void tell_record(Instant now, const AddressPair& path, const native::DatagramHeader& header);
+    void tell_former_life(Instant now, const AddressPair& path,
+                          const native::DatagramHeader& header);
 
     // state.cpp
     std::optional<CopyKey> stream_key_of_pair(Instant now, MemberId with, std::string_view suffix);
 
     // admission/introducing.cpp
     /// `header`: of the datagram that is answered.
-    void send_introduction(const Endpoint& to, const native::DatagramHeader& header,
+    void send_introduction(const AddressPair& path, const native::DatagramHeader& header,
                            const std::optional<native::Proof>& proof,
-                           const admission::Messages& messages);
-    void receive_introduction(Instant now, const Endpoint& from,
+                           const admission::Messages& messages, SendFlags flags = {});
+    void receive_introduction(Instant now, const AddressPair& path,
                               const native::DatagramHeader& header, ByteView sections,
                               Introducing kind);
     void introduce(Instant now, MemberId peer);
     void drain_gates(Instant now);
 
     // twins/greeting.cpp
-    void receive_from_twin(Instant now, const Endpoint& from, ByteView datagram,
+    void receive_from_twin(Instant now, const AddressPair& path, ByteView datagram,
                            const native::DatagramHeader& header);
     void look_for_twins(Instant now, const wire::Packet& packet);
-    /// `key`: of the datagram that is answered, if there is one.
-    void drain_twins(Instant now, std::optional<KeyId> key = std::nullopt);
+    /// `key` and `local`: of the datagram that is answered, if there is one.
+    void drain_twins(Instant now, std::optional<KeyId> key = {}, const Endpoint& local = {});
 
     // routes.cpp
     /// The address that we use, then the others of its record.
     std::vector<Endpoint> routes_of(MemberId member);
     Peer* route(MemberId to);
     void guess_route(Peer& peer, const wire::MemberRecord& record);
-    void race(Instant now, MemberId member, Peer& peer, Duration pause);
+    void race(Instant now, MemberId member, Peer& peer, Duration pause, SendFlags flags);
     void win_race(Peer& peer, SlidingQueue<Unanswered>::iterator hello);
 
     // sending.cpp
-    void challenge(Instant now, const Endpoint& to, const native::DatagramHeader& header,
+    void challenge(Instant now, const AddressPair& path, const native::DatagramHeader& header,
                    std::uint64_t nonce, std::size_t asked_bytes);
-    void say_hello(Instant now, const Endpoint& to, MemberId expected);
-    void send(Instant now, MemberId to, const wire::Packet& packet);
-    void send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet);
+    void say_hello(Instant now, const Endpoint& to, MemberId expected, SendFlags flags = {});
+    void send(Instant now, MemberId to, const wire::Packet& packet, SendFlags flags = {});
+    void send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet,
+                    SendFlags flags);
     void send_in_turn(Instant now, protocol::Node::Send message);
     void send_bulk(Instant now);
-    void send_sections(Instant now, MemberId to, Peer& peer, ByteView sections);
-    Bytes seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boot receiver_boot,
-               std::uint64_t counter, ByteView body);
-    /// An empty buffer with room for `size` bytes.
-    Bytes buffer_for(std::size_t size);
-    void transmit(const Endpoint& to, Bytes bytes, const Endpoint& from = {});
-    void put_out(const Endpoint& to, Bytes bytes, const Endpoint& from);
+    void send_sections(Instant now, MemberId to, Peer& peer, ByteView sections,
+                       SendFlags flags = {});
+    void transmit(const AddressPair& path, Bytes bytes, SendFlags flags = {});
+    void put_out(const AddressPair& path, Bytes bytes, SendFlags flags);
     void remember_unanswered(Unanswered sent);
-    void seek(Instant now, MemberId member, Peer& peer);
-    /// Valid until the next call.
+    void seek(Instant now, MemberId member, Peer& peer, SendFlags flags);
+    /// Signs and encodes; with a ping, adds the fingerprints of the gates if they fit. Valid until
+    /// the next call.
     ByteView encode_signed(const wire::Packet& packet);
-    /// Appends those of the gates to `sections_` if they hold this packet, and it has a ping.
-    void add_fingerprints(const wire::Packet& packet);
-    wire::SharedRecord signed_self(const wire::SharedRecord& record);
-
-    // rotating.cpp, rolling.cpp: keys, notices and settings of the whole overlay
-    const crypto::SubKey& own_key(KeyId key);
     [[nodiscard]] KeyId key_for(MemberId to, const Peer& peer) const;
     KeyId key_for_hello();
-    [[nodiscard]] protocol::Notices::Verdict judge(const wire::Notice& notice) const;
-    void take_notice(Instant now, const wire::Notice& notice);
-    wire::Notice sign_notice(wire::Notice notice, const crypto::Signer& author) const;
-    Outcome<std::vector<wire::Notice>> sign_stages(RingPlan plan,
-                                                   const crypto::Signer& author) const;
-    wire::Notice sign_stages(RolloutPlan plan, const crypto::Signer& author) const;
-    void look_at_rotation(Instant now);
-    void follow_ring(Instant now);
-    void look_at_rollout(Instant now);
-    void follow_rollout(Instant now);
-
-    // voting.cpp
-    void check_votes(Instant now, MemberId from, wire::Packet& packet);
-    Truth check_push(const wire::Packet& packet, wire::RumorPush& push);
-    Truth check_vote(const wire::Packet& packet, MemberId member, Incarnation incarnation,
-                     const wire::Vote& vote);
-    [[nodiscard]] const wire::MemberRecord* voter_of(const wire::Packet& packet,
-                                                     MemberId voter) const;
-    [[nodiscard]] bool has_own_vote(const wire::Section& section) const;
-    void sign_own_votes(wire::Section& section);
 
     // following.cpp, announcing.cpp: the actions of the parts
     /// Ends an input: executes the actions of the parts.
@@ -502,11 +419,11 @@ private:
     void persist(storage::Batch batch);
     void open_connection(Instant now, MemberId peer);
     void send_on_connection(SendOnConnection send);
+    void drain_admin(Instant now);
     void drain_seeds(Instant now);
     void drain_announcer(Instant now);
     void announce(Instant now);
     std::optional<wire::SharedRecord> believed(Instant now, ByteView datagram);
-    [[nodiscard]] bool is_alive(MemberId member) const;
     void keep_house(Instant now);
     void cache_peers();
 
@@ -523,14 +440,13 @@ private:
 
     Settings settings_;
     Counters counters_;
-    mutable std::uint64_t judged_count_ = 0;  ///< Signatures of notices that were computed.
+    std::uint64_t judged_count_ = 0;  ///< Signatures of notices that were computed.
     crypto::Identity identity_;
     protocol::Node node_;
     Twins twins_;
     TokenBucket greetings_{kGreetingsPerSecond, kGreetingsPerSecond};
     std::uint64_t adopted_records_ = 0;  ///< As last passed to `twins_`.
     Instant next_mark_ = kNever;
-    Summaries summaries_;
     discovery::Seeds seeds_;
     std::optional<discovery::Announcer> announcer_;  ///< Only with groups in the settings.
     std::vector<storage::CachedPeer> cached_peers_;  ///< As they are on the disk.
@@ -538,48 +454,26 @@ private:
     Outbox<Action> outbox_;
     bool is_writing_ = false;  ///< A flushed write is not on the disk yet.
     BulkQueue bulk_;
-    bool is_bulk_ = false;       ///< What is being sent comes from there.
-    bool is_dependent_ = false;  ///< What is being sent depends on it.
     Instant next_housekeeping_ = Instant{} + kHousekeepingInterval;
     std::shared_ptr<RecordCache> records_;
-    Rotation rotation_;
-    Rollout rollout_;
-    crypto::KeyRing ring_;
-    PairKeys pairs_;
-    crypto::Aead aead_;
     crypto::CookieJar cookies_;
     Boot boot_;
     Random random_;
-    /// The keys with which we seal, by ring key; derived when first needed.
-    std::vector<std::pair<KeyId, crypto::SubKey>> own_keys_;
-    std::size_t hello_turn_ = 0;
-    bool is_ring_stored_ = true;
-    bool is_key_state_due_ = false;
-    ConfigChanged told_config_;  ///< As last reported to users.
-    std::uint64_t counter_ = 0;
     TokenBucket announcements_{kAnnouncementsPerSecond, kAnnouncementsPerSecond};
     SeenAnnouncements seen_;
     StrangerGate strangers_;
     Gates gates_;
+    Administration admin_;
+    Sealer sealer_;
+    VoteChecker votes_;
+    PacketSigner signer_{identity_};
     SlidingQueue<Unanswered> unanswered_;
-    wire::SharedRecord unsigned_self_;
-    wire::SharedRecord signed_self_;
-    OwnVotes own_votes_;
-    Instant next_report_{};  ///< No liar is reported before this time.
     std::optional<RefusedHello> refused_hello_;
     std::optional<Loss> last_loss_;
-    Endpoint asked_at_;  ///< Our address to which the datagram being handled was sent.
 
     // Reused, so that neither events nor garbage allocate memory.
-    /// Of the datagram being opened. The events in `decoded_` point into it.
-    std::shared_ptr<Bytes> plain_ = std::make_shared<Bytes>();
     native::Decoded decoded_;
-    Bytes sections_;  ///< Of the datagram being sent.
-    Bytes body_;      ///< The same with prefix and padding.
-    Bytes tagged_;    ///< The same with the tag of the pair.
-    Bytes covered_;   ///< The input of `pair_tag`.
-    Bytes tag_;       ///< Its result.
-    Spares<Bytes, kSpareBuffersMax, kDatagramBytesMax> buffers_;
+    Bytes body_;  ///< The sections that are being sent, with prefix and padding.
 };
 
 }  // namespace grapevine::overlay

@@ -11,7 +11,7 @@ namespace grapevine::overlay {
 // -- Receiving a datagram --
 
 void Overlay::receive(Instant now, const Endpoint& from, ByteView datagram, const Endpoint& to) {
-    asked_at_ = to;
+    const AddressPair path{.remote = from, .local = to};
     ++counters_.datagrams_received;
     counters_.bytes_received += datagram.size();
     const auto header = native::decode_header(datagram);
@@ -24,36 +24,32 @@ void Overlay::receive(Instant now, const Endpoint& from, ByteView datagram, cons
         ++counters_.dropped_version;
         if (!strangers_.admit(now, from, false)) return;
         const auto refusal = native::encode_refusal({});
-        transmit(from, Bytes(refusal.begin(), refusal.end()), to);
+        transmit(path, Bytes(refusal.begin(), refusal.end()));
         return;
     }
     if (header->sender == identity_.member()) {
         // With our boot it is our own datagram, from a seed that is ourselves.
-        if (header->boot != boot_) receive_from_twin(now, from, datagram, *header);
+        if (header->boot != boot_) receive_from_twin(now, path, datagram, *header);
         return;
     }
     switch (header->kind) {
         case native::DatagramKind::data:
         case native::DatagramKind::paired:
-            receive_data(now, from, datagram, *header);
+            receive_data(now, path, datagram, *header);
             break;
         case native::DatagramKind::hello:
-            receive_hello(now, from, datagram, *header);
+            receive_hello(now, path, datagram, *header);
             break;
         case native::DatagramKind::challenge:
-            receive_challenge(now, from, datagram, *header);
+            receive_challenge(now, path, datagram, *header);
             break;
     }
     finish(now);
 }
 
-bool Overlay::holds_key(KeyId key) const {
-    return std::ranges::find(ring_.keys(), key, &crypto::OverlayKey::id) != ring_.keys().end();
-}
-
 /// Whether we open a datagram without a session: not if we lack its key, or if too many arrive.
 bool Overlay::is_admitted(Instant now, const Endpoint& from, const native::DatagramHeader& header) {
-    if (!holds_key(header.key)) return drop_input(counters_.dropped_key, false);
+    if (!sealer_.holds(header.key)) return drop_input(counters_.dropped_key, false);
     if (strangers_.admit(now, from, is_at_home(header.sender, from))) return true;
     ++counters_.dropped_limited;
     return false;
@@ -63,17 +59,13 @@ bool Overlay::is_admitted(Instant now, const Endpoint& from, const native::Datag
 std::optional<crypto::SubKey> Overlay::stranger_key(Instant now, const Endpoint& from,
                                                     const native::DatagramHeader& header) {
     if (!is_admitted(now, from, header)) return std::nullopt;
-    return ring_.derive(header.key, header.sender, header.boot);
+    return sealer_.ring().derive(header.key, header.sender, header.boot);
 }
 
 bool Overlay::open(ByteView datagram, const native::DatagramHeader& header,
                    const crypto::SubKey& key, MemberId receiver, Boot receiver_boot) {
-    plain_->clear();
-    const auto associated = native::associated_data(datagram, receiver, receiver_boot);
-    const auto opened =
-        aead_.open(key, header.counter, associated, native::sealed_body(datagram), *plain_);
-    if (!opened) ++counters_.dropped_unauthenticated;
-    return opened.has_value();
+    return sealer_.open(datagram, header, key, {receiver, receiver_boot}) ||
+           drop_input(counters_.dropped_unauthenticated, false);
 }
 
 /// The key of a data datagram of this kind, sender and life; nothing, and counted, if it is not
@@ -83,12 +75,12 @@ std::optional<crypto::SubKey> Overlay::key_of(Instant now, const native::Datagra
     if (header.kind == native::DatagramKind::paired) {
         PairKey* pair = pair_with(now, header.sender, header.boot);
         if (pair == nullptr) return drop_input(counters_.dropped_unpaired, std::nullopt);
-        if (const auto* key = key_from(*pair, header.key, header.sender)) return *key;
+        if (const auto* key = sealer_.key_from(*pair, header.key, header.sender)) return *key;
         ++counters_.dropped_key;
         return std::nullopt;
     }
     if (session != nullptr && session->key_id == header.key) return session->key;
-    const auto key = ring_.derive(header.key, header.sender, header.boot);
+    const auto key = sealer_.ring().derive(header.key, header.sender, header.boot);
     if (!key) {
         ++counters_.dropped_key;
     } else if (session != nullptr) {
@@ -131,8 +123,9 @@ bool Overlay::is_vouched(const Endpoint& from, const native::DatagramHeader& hea
            sessions_.may_be_vouched(header.sender, header.boot) && is_at_home(header.sender, from);
 }
 
-void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
+void Overlay::receive_data(Instant now, const AddressPair& path, ByteView datagram,
                            const native::DatagramHeader& header) {
+    const Endpoint& from = path.remote;
     Session* session = sessions_.find_session(header.sender, header.boot);
     if (session == nullptr && !is_admitted(now, from, header)) return;
     if (session != nullptr && !session->window.check(header.counter)) {
@@ -142,10 +135,11 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     }
     const auto key = key_of(now, header, session);
     // With admission even first datagrams are paired. The challenge asks for an introduction.
-    if (!key && ledger().is_in_use() && holds_key(header.key) && strangers_.admit(now, from, false))
-        challenge(now, from, header, header.counter, datagram.size());
+    if (!key && ledger().is_in_use() && sealer_.holds(header.key) &&
+        strangers_.admit(now, from, false))
+        challenge(now, path, header, header.counter, datagram.size());
     if (!key || !open(datagram, header, *key, identity_.member(), boot_)) return;
-    const auto body = native::decode_data_body(*plain_);
+    const auto body = native::decode_data_body(*sealer_.plaintext());
     if (!body) return drop_input(counters_.dropped_malformed);
     const bool is_proven =
         body->proof && cookies_.check(now, header.sender, header.boot, from, body->proof->cookie);
@@ -157,13 +151,13 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         // The counter is not marked as seen, so a member's datagram can repeat: limit it like
         // strangers.
         if (session == nullptr || strangers_.admit(now, from, false)) {
-            challenge(now, from, header, header.counter, datagram.size());
+            challenge(now, path, header, header.counter, datagram.size());
         }
         return;
     }
     if (!body->sections.empty() &&
         body->sections.front() == std::to_underlying(native::SectionType::introduction))
-        return receive_introduction(now, from, header, body->sections,
+        return receive_introduction(now, path, header, body->sections,
                                     is_proven ? Introducing::request : Introducing::answer);
     const Speaker speaker = speaker_of(now, datagram, header, session);
     // Only an admitted host has the key of a pair.
@@ -171,7 +165,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         (ledger().is_enforced() || !ledger().lets_in(header.sender)) &&
         !GV_MUTANT(hear_any_sender)) {
         if (is_proven && gates_.has_room_for(now, from, false)) {
-            send_introduction(from, header, {}, gates_.introductions().notice_for(header.sender));
+            send_introduction(path, header, {}, gates_.introductions().notice_for(header.sender));
             if (const auto decoded = native::decode(body->sections, *records_))
                 gates_.introductions().note_unfit(now, header.sender, decoded->packet);
         }
@@ -179,17 +173,19 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     }
     if (speaker == Speaker::another && !(is_proven && begins_life(header, body->sections))) {
         ++counters_.dropped_unpaired;
-        if (is_proven) tell_record(now, from, header);
+        if (is_proven) tell_record(now, path, header);
         return look_for_own_record(now, from, header.sender, body->sections);
     }
-    accept_data(now, from, header, body->sections, speaker, is_proven);
+    accept_data(now, path, header, body->sections, speaker, is_proven);
 }
 
-void Overlay::accept_data(Instant now, const Endpoint& from, const native::DatagramHeader& header,
-                          ByteView sections, Speaker speaker, bool is_proven) {
+void Overlay::accept_data(Instant now, const AddressPair& path,
+                          const native::DatagramHeader& header, ByteView sections, Speaker speaker,
+                          bool is_proven) {
+    const Endpoint& from = path.remote;
     Session* session = sessions_.find_session(header.sender, header.boot);
     const bool is_new = session == nullptr && is_proven;
-    if (is_new) tell_former_life(now, from, header);
+    if (is_new) tell_former_life(now, path, header);
     if (session == nullptr) {
         session = begin_session(now, from, header, is_proven);
         if (session == nullptr) return;
@@ -205,7 +201,7 @@ void Overlay::accept_data(Instant now, const Endpoint& from, const native::Datag
         peer.move_to(from);
     }
     if (peer.endpoint == from) {
-        peer.source = asked_at_;
+        peer.source = path.local;
         peer.is_guess = false;
     }
     if (speaker == Speaker::itself) {
@@ -258,7 +254,7 @@ void Overlay::confirm(MemberId member, Boot boot) {
     unanswered_.erase(std::ranges::remove_if(unanswered_, is_answered).begin(), unanswered_.end());
 }
 
-/// `sections` lie in `plain_`.
+/// `sections` lie in the plaintext of the sealer.
 void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
     if (!sessions_.peer(from).signatures.has_any(now)) return drop_input(counters_.dropped_limited);
     const auto verified = [this] {
@@ -266,14 +262,17 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
     };
     const std::uint64_t before = verified();
     wire::Packet& packet = decoded_.packet;
-    const auto decoded = native::decode_into(decoded_, sections, plain_, *records_);
+    const auto decoded = native::decode_into(decoded_, sections, sealer_.plaintext(), *records_);
     if (decoded) {
         const auto is_ack = [](const wire::Section& section) {
             return std::holds_alternative<wire::Ack>(section);
         };
         if (std::ranges::any_of(packet, is_ack)) sessions_.peer(from).awaits_ack = false;
         if (!gates_.receive(now, from, decoded_)) ++counters_.dropped_malformed;
-        check_votes(now, from, packet);
+        const VoteChecker::Removed removed = votes_.check(now, packet);
+        counters_.dropped_vote += removed.false_sections;
+        counters_.unknown_voters += removed.unknown_votes;
+        if (removed.is_report_due) outbox_.push(LiarFound{from});
         look_for_twins(now, packet);
         node_.receive(now, from, packet);
     } else {
@@ -286,28 +285,30 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
     finish(now);
 }
 
-void Overlay::receive_hello(Instant now, const Endpoint& from, ByteView datagram,
+void Overlay::receive_hello(Instant now, const AddressPair& path, ByteView datagram,
                             const native::DatagramHeader& header) {
+    const Endpoint& from = path.remote;
     const auto key = stranger_key(now, from, header);
     if (!key || !open(datagram, header, *key, kNobody, Boot{})) {
         // During a rotation members try each of their keys.
-        if (is_alive(header.sender) || ledger().is_evicted(header.sender)) return;
+        if (node_.membership().is_peer(header.sender) || ledger().is_evicted(header.sender)) return;
         if (key) refused_hello_ = {from, std::nullopt, now};
-        if (!holds_key(header.key)) refused_hello_ = {from, header.key, now};
+        if (!sealer_.holds(header.key)) refused_hello_ = {from, header.key, now};
         return;
     }
     if (refused_hello_ && refused_hello_->from == from) refused_hello_.reset();
-    const auto hello = native::decode_hello(*plain_);
+    const auto hello = native::decode_hello(*sealer_.plaintext());
     if (!hello) return drop_input(counters_.dropped_malformed);
-    challenge(now, from, header, hello->nonce, datagram.size());
+    challenge(now, path, header, hello->nonce, datagram.size());
 }
 
-void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView datagram,
+void Overlay::receive_challenge(Instant now, const AddressPair& path, ByteView datagram,
                                 const native::DatagramHeader& header) {
+    const Endpoint& from = path.remote;
     if (unanswered_.empty()) return drop_input(counters_.dropped_unproven);
     const auto key = stranger_key(now, from, header);
     if (!key || !open(datagram, header, *key, identity_.member(), boot_)) return;
-    const auto message = native::decode_challenge(*plain_);
+    const auto message = native::decode_challenge(*sealer_.plaintext());
     if (!message) return drop_input(counters_.dropped_malformed);
     const auto sent = std::ranges::find(unanswered_, message->nonce, &Unanswered::nonce);
     // Old, or never requested: a replay.
@@ -359,33 +360,35 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     peer.paired_boot = Boot{};  // A challenger may have forgotten us and our record.
     peer.cookie = message->cookie;
     peer.cookie_expires = now + kCookieLife;
-    answer_challenge(now, at, header, sections);
+    answer_challenge(now, {.remote = at, .local = path.local}, header, sections);
 }
 
 /// An evicted seed could answer a hello in the name of a member, and so divert what we send to it.
 bool Overlay::is_impostor(MemberId member, const Endpoint& at) {
-    if (!ledger().is_enforced() || !is_alive(member) || is_at_home(member, at)) return false;
+    if (!ledger().is_enforced() || !node_.membership().is_peer(member) || is_at_home(member, at))
+        return false;
     const Peer* const peer = sessions_.find(member);
     return peer == nullptr || peer->endpoint != at;
 }
 
 /// Sends our record first, or the answer to `sections` could not prove the key of the pair.
-void Overlay::answer_challenge(Instant now, const Endpoint& at,
+void Overlay::answer_challenge(Instant now, const AddressPair& path,
                                const native::DatagramHeader& header, const Bytes& sections) {
     if (ledger().is_evicted(header.sender)) return;
     if (ledger().is_in_use()) {
         Peer& peer = sessions_.peer(header.sender);
         peer.awaits_introduction = true;
         send_introduction(
-            at, header, native::Proof{*peer.cookie},
-            gates_.introductions().request(*signed_self(node_.membership().self_record())));
+            path, header, native::Proof{*peer.cookie},
+            gates_.introductions().request(*signer_.signed_self(node_.membership().self_record())));
     }
     if (!ledger().is_enforced()) introduce(now, header.sender);
     Peer* const challenger = sessions_.find(header.sender);
     if (challenger == nullptr || sections.empty()) return;
     send_sections(now, header.sender, *challenger, sections);
     // A member that refuses us would challenge it without end.
-    if (ledger().is_enforced() && !unanswered_.empty() && unanswered_.back().nonce == counter_)
+    if (ledger().is_enforced() && !unanswered_.empty() &&
+        unanswered_.back().nonce == sealer_.last_counter())
         unanswered_.back().sections.clear();
 }
 

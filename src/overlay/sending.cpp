@@ -1,6 +1,4 @@
 #include <algorithm>
-#include <bit>
-#include <cassert>
 #include <functional>
 #include <utility>
 
@@ -9,6 +7,7 @@
 #include "overlay/overlay.hpp"
 #include "overlay/peers/handshake.hpp"
 #include "overlay/peers/routes.hpp"
+#include "protocol/find.hpp"
 #include "wire/limits.hpp"
 
 namespace grapevine::overlay {
@@ -31,88 +30,58 @@ bool is_probe(const wire::Section& section) {
 
 // -- Sending a datagram --
 
-void Overlay::challenge(Instant now, const Endpoint& to, const native::DatagramHeader& header,
+void Overlay::challenge(Instant now, const AddressPair& path, const native::DatagramHeader& header,
                         std::uint64_t nonce, std::size_t asked_bytes) {
     native::Challenge message;
     message.nonce = nonce;
-    message.cookie = cookies_.make(now, header.sender, header.boot, to);
+    message.cookie = cookies_.make(now, header.sender, header.boot, path.remote);
     // Use the key of the request: the sender may hold no other.
-    Bytes bytes = seal(header.key, native::DatagramKind::challenge, header.sender, header.boot,
-                       ++counter_, native::encode_challenge(message));
+    Bytes bytes = sealer_.seal(header.key, native::DatagramKind::challenge,
+                               {header.sender, header.boot}, native::encode_challenge(message));
     if (GV_MUTANT(answer_more_than_asked)) bytes.resize(asked_bytes + 1);
     // Never more than was received.
     if (bytes.size() > asked_bytes && !GV_MUTANT(answer_more_than_asked)) return;
     ++counters_.challenges_sent;
-    transmit(to, std::move(bytes), asked_at_);
+    transmit(path, std::move(bytes));
 }
 
-void Overlay::say_hello(Instant now, const Endpoint& to, MemberId expected) {
+void Overlay::say_hello(Instant now, const Endpoint& to, MemberId expected, SendFlags flags) {
     ++counters_.hellos_sent;
     native::Hello hello;
     hello.nonce = random_.next();
     remember_unanswered({hello.nonce, expected, Boot{}, to, now, {}});
-    transmit(to, seal(key_for_hello(), native::DatagramKind::hello, kNobody, Boot{}, ++counter_,
-                      native::encode_hello(hello)));
+    transmit({to},
+             sealer_.seal(key_for_hello(), native::DatagramKind::hello, {kNobody, Boot{}},
+                          native::encode_hello(hello)),
+             flags);
 }
 
-Bytes Overlay::seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boot receiver_boot,
-                    std::uint64_t counter, ByteView body) {
-    native::DatagramHeader header;
-    header.kind = kind;
-    header.key = key;
-    header.sender = identity_.member();
-    header.boot = boot_;
-    header.counter = counter;
-    const native::HeaderBytes head = native::encode_header(header);
-    const auto associated = native::associated_data(head, receiver, receiver_boot);
-    PairKey* pair = pairs_.find(receiver, receiver_boot);
-    const crypto::SubKey* shared = pair == nullptr ? nullptr : key_to(*pair, key, receiver);
-    if (kind == native::DatagramKind::data && shared != nullptr &&
-        body.size() + native::kPairTagSectionBytes <= kPacketBytesMax) {
-        tagged_.assign(body.begin(), body.end());
-        native::append_pair_tag(tagged_, pair_tag(*shared, counter, associated, body));
-        body = tagged_;
-    }
-    const bool is_paired = kind == native::DatagramKind::paired;
-    Bytes datagram = buffer_for(head.size() + body.size() + native::kTagBytes);
-    datagram.assign(head.begin(), head.end());
-    aead_.seal(is_paired ? *shared : own_key(key), counter, associated, body, datagram);
-    assert(datagram.size() <= kDatagramBytesMax);
-    return datagram;
-}
-
-Bytes Overlay::buffer_for(std::size_t size) {
-    Bytes buffer = buffers_.take();
-    // Rounded up, so that a buffer that is reused grows only a few times.
-    buffer.reserve(std::min(std::bit_ceil(size), kDatagramBytesMax));
-    return buffer;
-}
-
-void Overlay::transmit(const Endpoint& to, Bytes bytes, const Endpoint& from) {
+void Overlay::transmit(const AddressPair& path, Bytes bytes, SendFlags flags) {
     if (!twins_.yielded_to() && !ledger().is_evicted(identity_.member()))
-        put_out(to, std::move(bytes), from);
+        put_out(path, std::move(bytes), flags);
 }
 
-void Overlay::put_out(const Endpoint& to, Bytes bytes, const Endpoint& from) {
+void Overlay::put_out(const AddressPair& path, Bytes bytes, SendFlags flags) {
     ++counters_.datagrams_sent;
     counters_.bytes_sent += bytes.size();
-    outbox_.push(Transmit{to, std::move(bytes), is_dependent_, from, is_bulk_});
+    outbox_.push(
+        Transmit{path.remote, std::move(bytes), flags.is_dependent, path.local, flags.is_bulk});
 }
 
-void Overlay::send(Instant now, MemberId to, const wire::Packet& packet) {
+void Overlay::send(Instant now, MemberId to, const wire::Packet& packet, SendFlags flags) {
     Peer* peer = route(to);
     if (peer == nullptr) return;  // Forgotten between the decision and this moment.
     const bool is_ping = std::ranges::any_of(packet, [](const wire::Section& section) {
         return std::holds_alternative<wire::Ping>(section);
     });
-    if (peer->is_guess || (is_ping && peer->awaits_ack)) race(now, to, *peer, kRacePause);
+    if (peer->is_guess || (is_ping && peer->awaits_ack)) race(now, to, *peer, kRacePause, flags);
     peer->awaits_ack |= is_ping;
     const std::uint64_t datagrams = counters_.datagrams_sent;
     const std::uint64_t bytes = counters_.bytes_sent;
     if (is_writing_) {
-        send_apart(now, to, *peer, packet);
+        send_apart(now, to, *peer, packet, flags);
     } else {
-        send_sections(now, to, *peer, encode_signed(packet));
+        send_sections(now, to, *peer, encode_signed(packet), flags);
     }
     const bool is_inside = node_.zones().is_inside(to);
     (is_inside ? counters_.zone_inside_datagrams : counters_.zone_across_datagrams) +=
@@ -143,39 +112,38 @@ void Overlay::allow_bulk(Instant now, std::size_t count) {
 }
 
 void Overlay::send_bulk(Instant now) {
-    is_bulk_ = true;
     while (auto next = bulk_.pop()) {
-        send(now, next->to, next->packet);
+        send(now, next->to, next->packet, {.is_bulk = true});
         node_.give_back(std::move(next->packet));
     }
-    is_bulk_ = false;
 }
 
 /// While a write is under way, probes go in a datagram of their own: a member that waits for an
 /// answer must not wait for our disk. All else may depend on the write.
-void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet) {
+void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet,
+                         SendFlags flags) {
     wire::Packet probes;
     wire::Packet others;
     for (const wire::Section& section : packet) {
         (is_probe(section) ? probes : others).push_back(section);
     }
-    if (!probes.empty()) send_sections(now, to, peer, encode_signed(probes));
+    if (!probes.empty()) send_sections(now, to, peer, encode_signed(probes), flags);
     if (others.empty()) return;
-    is_dependent_ = true;
-    send_sections(now, to, peer, encode_signed(others));
-    is_dependent_ = false;
+    flags.is_dependent = true;
+    send_sections(now, to, peer, encode_signed(others), flags);
 }
 
-void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView sections) {
+void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView sections,
+                            SendFlags flags) {
     if (!ledger().lets_in(to)) return;
     if (peer.unheard_count < kUnheardMax) {
-        const bool is_counted = !is_bulk_ || now >= peer.bulk_counts_at;
+        const bool is_counted = !flags.is_bulk || now >= peer.bulk_counts_at;
         if (is_counted) ++peer.unheard_count;
-        if (is_counted && is_bulk_) peer.bulk_counts_at = now + kBulkCountPause;
+        if (is_counted && flags.is_bulk) peer.bulk_counts_at = now + kBulkCountPause;
     } else {
         peer.is_confirmed = false;
-        seek(now, to, peer);
-        race(now, to, peer, kSilentRacePause);
+        seek(now, to, peer, flags);
+        race(now, to, peer, kSilentRacePause, flags);
     }
     // A peer that has proven the key of the pair can open it, unless it has forgotten us since.
     const PairKey* pair = pair_with(now, to, peer.boot);
@@ -190,20 +158,21 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
     body_.clear();
     native::append_data_prefix(body_, proof);
     body_.insert(body_.end(), sections.begin(), sections.end());
-    const bool is_reused = GV_MUTANT(reuse_counter) && counter_ % 16 == 15;
-    const std::uint64_t counter = is_reused ? counter_ : ++counter_;
     if (!peer.is_confirmed) {
         const std::size_t tag_bytes =
             pair == nullptr || is_paired ? 0 : native::kPairTagSectionBytes;
         native::pad_to(body_, kStrangerDatagramBytesMin - kSealBytes - tag_bytes);
-        Bytes copy = buffer_for(sections.size());
-        copy.assign(sections.begin(), sections.end());
-        remember_unanswered({counter, to, peer.boot, peer.endpoint, now, std::move(copy)});
     }
     const auto kind = is_paired ? native::DatagramKind::paired : native::DatagramKind::data;
-    Bytes datagram = seal(key_for(to, peer), kind, to, peer.boot, counter, body_);
-    if (!peer.is_confirmed && peer.is_guess) unanswered_.back().datagram = datagram;
-    transmit(peer.endpoint, std::move(datagram), peer.source);
+    Bytes datagram = sealer_.seal(key_for(to, peer), kind, {to, peer.boot}, body_);
+    if (!peer.is_confirmed) {
+        Bytes copy = sealer_.buffer_for(sections.size());
+        copy.assign(sections.begin(), sections.end());
+        remember_unanswered(
+            {sealer_.last_counter(), to, peer.boot, peer.endpoint, now, std::move(copy)});
+        if (peer.is_guess) unanswered_.back().datagram = datagram;
+    }
+    transmit({peer.endpoint, peer.source}, std::move(datagram), flags);
 }
 
 void Overlay::remember_unanswered(Unanswered sent) {
@@ -217,47 +186,17 @@ void Overlay::remember_unanswered(Unanswered sent) {
 
 /// Sends a hello to a member that is silent while datagrams in its name are older than its window.
 /// The answer shows its counter and its address.
-void Overlay::seek(Instant now, MemberId member, Peer& peer) {
+void Overlay::seek(Instant now, MemberId member, Peer& peer, SendFlags flags) {
     Session* session = sessions_.find_session(member, peer.boot);
     const protocol::Member* known = node_.membership().find(member);
     if (session == nullptr || !session->is_behind || known == nullptr) return;
     session->is_behind = false;  // Once, until another such datagram arrives.
     for (const Endpoint& address : routes_to(known->record->addresses, settings_.subnets))
-        say_hello(now, address, member);
+        say_hello(now, address, member, flags);
 }
 
 ByteView Overlay::encode_signed(const wire::Packet& packet) {
-    const MemberId self = identity_.member();
-    const auto is_own = [self](const wire::RumorItem& item) {
-        const auto* record = std::get_if<wire::SharedRecord>(&item);
-        return record != nullptr && (*record)->member == self;
-    };
-    const auto has_own = [&](const wire::Section& section) {
-        const auto* push = std::get_if<wire::RumorPush>(&section);
-        return has_own_vote(section) ||
-               (push != nullptr && std::ranges::any_of(push->items, is_own));
-    };
-    sections_.clear();
-    if (std::ranges::none_of(packet, has_own)) {
-        native::append(sections_, packet);
-        add_fingerprints(packet);
-        return sections_;
-    }
-    wire::Packet signed_packet = packet;
-    for (wire::Section& section : signed_packet) {
-        sign_own_votes(section);
-        auto* push = std::get_if<wire::RumorPush>(&section);
-        if (push == nullptr) continue;
-        for (wire::RumorItem& item : push->items) {
-            if (is_own(item)) item = signed_self(std::get<wire::SharedRecord>(item));
-        }
-    }
-    native::append(sections_, signed_packet);
-    add_fingerprints(packet);
-    return sections_;
-}
-
-void Overlay::add_fingerprints(const wire::Packet& packet) {
+    Bytes& sections = signer_.encode(packet);
     const auto has_summary = [](const wire::Section& section) {
         return std::holds_alternative<wire::Ping>(section) ||
                std::holds_alternative<wire::Heartbeats>(section);
@@ -265,20 +204,29 @@ void Overlay::add_fingerprints(const wire::Packet& packet) {
     // The rest of the sections is for padding and the pair tag.
     if (!ledger().is_in_use() || packet.size() > kSectionsMax / 2 ||
         std::ranges::none_of(packet, has_summary))
-        return;
+        return sections;
     const Bytes section = gates_.fingerprints();
-    if (sections_.size() + section.size() + kProofBytesMax + native::kPairTagSectionBytes <=
+    if (sections.size() + section.size() + kProofBytesMax + native::kPairTagSectionBytes <=
         kPacketBytesMax)
-        sections_.insert(sections_.end(), section.begin(), section.end());
+        sections.insert(sections.end(), section.begin(), section.end());
+    return sections;
 }
 
-wire::SharedRecord Overlay::signed_self(const wire::SharedRecord& record) {
-    if (record == unsigned_self_) return signed_self_;
-    wire::MemberRecord copy = *record;
-    copy.signature = identity_.sign(native::encode_record_signed_part(copy));
-    unsigned_self_ = record;
-    signed_self_ = std::make_shared<const wire::MemberRecord>(std::move(copy));
-    return signed_self_;
+/// The first key of the ring, except for a newcomer during a rotation. It knows only the key of its
+/// invitation, so we answer with that key until it has confirmed the ring.
+KeyId Overlay::key_for(MemberId to, const Peer& peer) const {
+    const KeyId sending = sealer_.ring().sending();
+    const bool is_held = peer.heard_under && sealer_.holds(*peer.heard_under);
+    if (!admin_.rotation().plan() || !is_held || *peer.heard_under == sending) return sending;
+    const auto state = Rotation::state_of(node_, to);
+    const bool holds_ours = state && contains(state->holds, sending);
+    return holds_ours ? sending : *peer.heard_under;
+}
+
+/// A member that does not know us yet may be at an earlier or later stage of a rotation, so we use
+/// each key in turn.
+KeyId Overlay::key_for_hello() {
+    return admin_.rotation().plan() ? sealer_.next_key() : sealer_.ring().sending();
 }
 
 }  // namespace grapevine::overlay

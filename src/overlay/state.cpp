@@ -45,7 +45,7 @@ void Overlay::persist_state(const protocol::Node::PersistState& changed) {
 
 std::vector<crypto::OverlayKey> Overlay::copy_keys() const {
     std::vector<crypto::OverlayKey> keys;
-    for (const crypto::OverlayKey& key : rotation_.ring()) {
+    for (const crypto::OverlayKey& key : admin_.rotation().ring()) {
         Bytes info;
         Writer writer(info);
         writer.bytes(as_bytes("grapevine v1 copy"));

@@ -196,16 +196,16 @@ public:
     Outcome<Version> set_record(HostIndex host, std::string_view key, std::string_view value);
     Outcome<Version> erase_record(HostIndex host, std::string_view key);
     Outcome<void> forget(HostIndex host, MemberId member);
-    /// See overlay::Overlay::rotate_keys; the new key comes from the seed.
-    Outcome<void> rotate_keys(HostIndex host, overlay::Overlay::RotationOrder order = {});
-    /// See overlay::Overlay::wipe.
+    /// See overlay::Administration::rotate_keys; the new key comes from the seed.
+    Outcome<void> rotate_keys(HostIndex host, overlay::Administration::RotationOrder order = {});
+    /// See overlay::Administration::wipe.
     Outcome<protocol::WipeOrder> wipe(HostIndex host, const std::string& part,
                                       const crypto::Identity& signer);
-    /// See overlay::Overlay::propose_settings and take_settings_back; the salt comes from the seed.
+    /// See overlay::Administration::propose_settings and take_settings_back; the salt comes from the seed.
     Outcome<std::uint64_t> propose_settings(HostIndex host, overlay::RolloutOrder order,
                                             const crypto::Identity& signer);
     Outcome<void> take_settings_back(HostIndex host);
-    /// See overlay::Overlay::set_summary and set_zone_value.
+    /// See overlay::Administration::set_summary and set_zone_value.
     Outcome<void> set_summary(HostIndex host, const std::string& name, const std::string& text,
                               const crypto::Identity& signer);
     Outcome<void> set_zone_value(HostIndex host, std::string_view key, std::string_view value) {

@@ -231,7 +231,8 @@ Finding rotations(std::uint64_t seed) {
         if (!world.why_no_common_key().empty()) return "members without a common key";
     }
     for (const HostIndex host : world.members()) {
-        if (world.overlay(host).rotation().ring().size() != 1) return "a rotation without an end";
+        if (world.overlay(host).admin().rotation().ring().size() != 1)
+            return "a rotation without an end";
     }
     return found_in(world);
 }
@@ -260,7 +261,7 @@ bool propose(World& world, std::string_view name, std::uint64_t value) {
 
 bool all_run(const World& world, std::uint64_t epoch, overlay::RolloutStage stage) {
     return std::ranges::all_of(world.members(), [&](HostIndex host) {
-        const overlay::Rollout& rollout = world.overlay(host).rollout();
+        const overlay::Rollout& rollout = world.overlay(host).admin().rollout();
         return rollout.running() == epoch && rollout.plan() && rollout.plan()->stage == stage;
     });
 }
@@ -270,7 +271,7 @@ bool stays_with_canaries(World& world, Duration duration) {
     for (Duration passed{}; passed < duration; passed += 20ms) {
         world.run_for(20ms);
         for (const HostIndex host : world.members()) {
-            const overlay::Rollout& rollout = world.overlay(host).rollout();
+            const overlay::Rollout& rollout = world.overlay(host).admin().rollout();
             if (rollout.running() != 1 || !rollout.plan()) continue;
             if (!rollout.plan()->is_canary(world.member_of(host))) return false;
         }

@@ -296,7 +296,7 @@ void Pump::transmit(overlay::Overlay::Transmit transmit) {
 }
 
 void Pump::tell_retention() {
-    const protocol::ProtocolConfig config = overlay_->rollout().config();
+    const protocol::ProtocolConfig config = overlay_->admin().rollout().config();
     sinks_.retain({config.retention_bytes, config.retention_age});
 }
 
@@ -558,7 +558,7 @@ control::OverlayView Pump::view() const {
     control::OverlayView view = view_of(*overlay_);
     view.bind = to_string(bound());
     view.seed_reports = overlay::seed_reports(loop_.now(), *overlay_, bound());
-    for (const auto& [id, value] : overlay_->rollout().values())
+    for (const auto& [id, value] : overlay_->admin().rollout().values())
         view.settings.push_back({live_setting_name(id), live_value_text(id, value), "overlay"});
     const auto& socket = socket_->counters();
     view.counters.emplace_back("socket_send_overflow_total",

@@ -148,7 +148,7 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
     const auto& records = node.records().counters();
     const protocol::Events::Counters events = node.event_counters();
     const auto& joints = node.counters();
-    const overlay::Summaries& summaries = overlay.summaries();
+    const overlay::Summaries& summaries = overlay.admin().summaries();
     return {
         {"datagrams_received_total", wire.datagrams_received},
         {"received_bytes_total", wire.bytes_received},
@@ -214,11 +214,12 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"state_dropped_malformed_total", node.state().counters().dropped_malformed},
         {"state_dropped_full_total", node.state().counters().dropped_full},
         {"state_dropped_wiped_total", node.state().counters().dropped_wiped},
-        {"config_epoch", overlay.rollout().running()},
+        {"config_epoch", overlay.admin().rollout().running()},
         {"config_is_canary",
-         overlay.rollout().state().health == overlay::RolloutState::Health::well ? 1U : 0U},
+         overlay.admin().rollout().state().health == overlay::RolloutState::Health::well ? 1U : 0U},
         {"config_is_refused",
-         overlay.rollout().state().health == overlay::RolloutState::Health::refused ? 1U : 0U},
+         overlay.admin().rollout().state().health == overlay::RolloutState::Health::refused ? 1U
+                                                                                            : 0U},
         {"notices_taken_total", overlay.node().notices().counters().taken},
         {"notices_dropped_forged_total", overlay.node().notices().counters().dropped_forged},
         {"notices_dropped_stranger_total", overlay.node().notices().counters().dropped_stranger},
@@ -325,10 +326,10 @@ control::OverlayView view_of(const overlay::Overlay& overlay) {
     view.incarnation = membership.self_record()->incarnation.value();
     for (const Endpoint& address : settings.addresses) view.advertise.push_back(to_string(address));
     view.seeds = settings.seeds;
-    for (const crypto::OverlayKey& key : overlay.rotation().ring())
+    for (const crypto::OverlayKey& key : overlay.admin().rotation().ring())
         view.key_ids.push_back(key.id.value());
     view.cipher = crypto::to_string(settings.cipher);
-    const overlay::LiveValues& rolled_out = overlay.rollout().values();
+    const overlay::LiveValues& rolled_out = overlay.admin().rollout().values();
     const auto profile = rolled_out.find(overlay::find_live_setting("profile")->id);
     if (profile != rolled_out.end()) {
         view.profile = to_string(static_cast<protocol::Profile>(profile->second));

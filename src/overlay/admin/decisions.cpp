@@ -17,7 +17,7 @@ std::vector<control::DecisionView> decisions_of(const Overlay& overlay) {
                              .name = notice->name,
                              .epoch = notice->epoch,
                              .signer = to_base64url(notice->author),
-                             .needs_adoption = !overlay.is_authorised(*notice)});
+                             .needs_adoption = !is_authorised(overlay.settings(), *notice)});
     }
     return decisions;
 }
@@ -37,17 +37,17 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
                          "name the same operators on all hosts; then run on a host with this "
                          "condition: grapevine operator adopt --operator-key FILE"});
     }
-    if (const auto id = overlay.rotation().ignored_first_key()) {
+    if (const auto id = overlay.admin().rotation().ignored_first_key()) {
         found.push_back(
             {control::ConditionKind::key_overruled,
              {name},
              fmt::format("key {} is the first of the configuration, but key {} of the last "
                          "rotation encrypts, and every host that has it stays a member",
-                         id->value(), overlay.rotation().ring().front().id.value()),
+                         id->value(), overlay.admin().rotation().ring().front().id.value()),
              "change to it with 'grapevine keys rotate --key KEY', or take it out of the "
              "configuration; to exclude a stolen host, use 'grapevine evict'"});
     }
-    if (overlay.rotation().has_no_valid_key()) {
+    if (overlay.admin().rotation().has_no_valid_key()) {
         found.push_back({control::ConditionKind::key_missing,
                          {name},
                          "the key of the last rotation is not in the state folder any more, and "

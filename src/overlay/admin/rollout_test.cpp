@@ -265,7 +265,7 @@ struct Group {
     std::vector<std::uint64_t> running() {
         std::vector<std::uint64_t> epochs;
         for (int host = 1; host <= 4; ++host) {
-            epochs.push_back(wire.at(host).rollout().running());
+            epochs.push_back(wire.at(host).admin().rollout().running());
         }
         return epochs;
     }
@@ -274,13 +274,15 @@ using Epochs = std::vector<std::uint64_t>;
 
 TEST(Rollout, any_member_goes_on_with_what_was_signed_at_the_beginning) {
     Group group;
-    ASSERT_TRUE(group.wire.at(1).propose_settings(group.wire.now(), order_of(600'000), chief()));
+    ASSERT_TRUE(group.wire.at(1)
+                    .admin(group.wire.now())
+                    ->propose_settings(group.wire.now(), order_of(600'000), chief()));
     group.wire.run_for(1s);
     EXPECT_EQ(group.running(), (Epochs{1, 1, 1, 1})) << "all are canaries";
-    EXPECT_EQ(group.wire.at(2).rollout().plan()->stage, RolloutStage::canary);
+    EXPECT_EQ(group.wire.at(2).admin().rollout().plan()->stage, RolloutStage::canary);
     group.wire.run_for(5s);
-    EXPECT_EQ(group.wire.at(2).rollout().plan()->stage, RolloutStage::everywhere);
-    ASSERT_TRUE(group.wire.at(3).take_settings_back(group.wire.now()));
+    EXPECT_EQ(group.wire.at(2).admin().rollout().plan()->stage, RolloutStage::everywhere);
+    ASSERT_TRUE(group.wire.at(3).admin(group.wire.now())->take_settings_back(group.wire.now()));
     group.wire.run_for(1s);
     EXPECT_EQ(group.running(), (Epochs{0, 0, 0, 0}));
 }
@@ -304,13 +306,13 @@ TEST(Rollout, who_refuses_it_ends_it_for_all) {
     ASSERT_TRUE(group.wire.node(1)->notices(group.wire.now())->propose(notice));
     group.wire.run_for(3s);
     EXPECT_EQ(group.running(), (Epochs{0, 0, 0, 0}));
-    EXPECT_EQ(group.wire.at(4).rollout().plan()->stage, RolloutStage::returned);
+    EXPECT_EQ(group.wire.at(4).admin().rollout().plan()->stage, RolloutStage::returned);
 }
 
 TEST(Rollout, what_is_forged_or_stale_changes_nothing) {
     Group group;
     const Instant now = group.wire.now();
-    ASSERT_TRUE(group.wire.at(1).propose_settings(now, order_of(600'000), chief()));
+    ASSERT_TRUE(group.wire.at(1).admin(now)->propose_settings(now, order_of(600'000), chief()));
     group.wire.run_for(8s);
     ASSERT_EQ(group.running(), (Epochs{1, 1, 1, 1}));
     const auto refused = [&](const wire::Notice& notice) {
@@ -334,7 +336,8 @@ TEST(Rollout, proposals_that_change_nothing_or_choose_nobody_are_refused) {
     Group group;
     Overlay& first = group.wire.at(1);
     const auto code = [&](const RolloutOrder& order) {
-        const auto epoch = first.propose_settings(group.wire.now(), order, chief());
+        const auto epoch =
+            first.admin(group.wire.now())->propose_settings(group.wire.now(), order, chief());
         return epoch ? Code::unavailable : epoch.error().code;
     };
     EXPECT_EQ(code({}), Code::invalid);

@@ -206,15 +206,19 @@ struct Operated : ::testing::Test {
 };
 
 TEST_F(Operated, only_operators_rotate) {
-    EXPECT_EQ(wire.at(1).rotate_keys(wire.now(), {}).error().code, Code::forbidden);
-    EXPECT_EQ(wire.at(1).rotate_keys(wire.now(), {.signer = &stranger}).error().code,
+    EXPECT_EQ(wire.at(1).admin(wire.now())->rotate_keys(wire.now(), {}).error().code,
               Code::forbidden);
-    EXPECT_FALSE(wire.at(1).rotation().plan());
-    EXPECT_FALSE(wire.at(1).rotation().is_driving());
-    ASSERT_TRUE(wire.at(1).rotate_keys(wire.now(), {.fresh = key(9).secret, .signer = &chief}));
+    EXPECT_EQ(
+        wire.at(1).admin(wire.now())->rotate_keys(wire.now(), {.signer = &stranger}).error().code,
+        Code::forbidden);
+    EXPECT_FALSE(wire.at(1).admin().rotation().plan());
+    EXPECT_FALSE(wire.at(1).admin().rotation().is_driving());
+    ASSERT_TRUE(wire.at(1)
+                    .admin(wire.now())
+                    ->rotate_keys(wire.now(), {.fresh = key(9).secret, .signer = &chief}));
     wire.run_for(10s);
     for (const int host : {1, 2, 3}) {
-        EXPECT_EQ(wire.at(host).rotation().ring(),
+        EXPECT_EQ(wire.at(host).admin().rotation().ring(),
                   std::vector({crypto::OverlayKey{KeyId(2), key(9).secret}}));
     }
 }
@@ -233,14 +237,14 @@ TEST(Overlay, copies_travel_under_the_keys_of_the_ring_and_no_others) {
     Overlay& overlay = wire.add(1, {});
     const auto before = overlay.copy_keys();
     ASSERT_EQ(before.size(), 1U);
-    Overlay::RotationOrder order;
+    Administration::RotationOrder order;
     order.fresh = key(2).secret;
-    ASSERT_TRUE(overlay.rotate_keys(wire.now(), order));
+    ASSERT_TRUE(overlay.admin(wire.now())->rotate_keys(wire.now(), order));
     wire.run_for(2h);
-    ASSERT_EQ(overlay.rotation().ring().size(), 1U) << "the rotation is over";
+    ASSERT_EQ(overlay.admin().rotation().ring().size(), 1U) << "the rotation is over";
     const auto after = overlay.copy_keys();
     ASSERT_EQ(after.size(), 1U);
-    EXPECT_EQ(after.front().id, overlay.rotation().ring().front().id);
+    EXPECT_EQ(after.front().id, overlay.admin().rotation().ring().front().id);
     EXPECT_NE(after.front(), before.front());
 }
 

@@ -7,23 +7,24 @@
 
 namespace grapevine::overlay {
 
-void Overlay::send_introduction(const Endpoint& to, const native::DatagramHeader& header,
+void Overlay::send_introduction(const AddressPair& path, const native::DatagramHeader& header,
                                 const std::optional<native::Proof>& proof,
-                                const admission::Messages& messages) {
+                                const admission::Messages& messages, SendFlags flags) {
     for (const Bytes& section : encode_sections(native::SectionType::introduction, messages)) {
         Bytes body = native::encode_data_prefix(proof);
         body.insert(body.end(), section.begin(), section.end());
-        transmit(to,
-                 seal(header.key, native::DatagramKind::data, header.sender, header.boot,
-                      ++counter_, body),
-                 asked_at_);
+        transmit(path,
+                 sealer_.seal(header.key, native::DatagramKind::data, {header.sender, header.boot},
+                              body),
+                 flags);
     }
 }
 
 /// Its sender is not authenticated, so it changes no session. Only a request is answered.
-void Overlay::receive_introduction(Instant now, const Endpoint& from,
+void Overlay::receive_introduction(Instant now, const AddressPair& path,
                                    const native::DatagramHeader& header, ByteView sections,
                                    Introducing kind) {
+    const Endpoint& from = path.remote;
     ++counters_.introductions;
     if (!gates_.has_room_for(now, from, is_at_home(header.sender, from)))
         return drop_input(counters_.dropped_limited);
@@ -34,13 +35,11 @@ void Overlay::receive_introduction(Instant now, const Endpoint& from,
         gates_.hear(now,
                     {header.sender, header.boot, *std::move(messages), kind == Introducing::request,
                      !seeds_.has_cache()},
-                    *signed_self(node_.membership().self_record()), *records_);
+                    *signer_.signed_self(node_.membership().self_record()), *records_);
     if (kind == Introducing::request) {
-        send_introduction(from, header, {}, hearing.answer);
+        send_introduction(path, header, {}, hearing.answer);
         drain_gates(now);
-        is_dependent_ = is_writing_;
-        send_introduction(from, header, {}, hearing.sponsoring);
-        is_dependent_ = false;
+        send_introduction(path, header, {}, hearing.sponsoring, {.is_dependent = is_writing_});
         return;
     }
     Peer* const peer = sessions_.find(header.sender);
@@ -71,7 +70,7 @@ void Overlay::drain_gates(Instant now) {
                 say_hello(now, address, kNobody);
         },
         [&](Gates::Evicted& evicted) {
-            rotation_.forget(evicted.host);
+            admin_.rotation().forget(evicted.host);
             // After a rotation it could not read this. An unmodified daemon falls silent.
             const Peer* const peer = sessions_.find(evicted.host);
             if (peer == nullptr || !peer->is_confirmed) return;
@@ -79,9 +78,8 @@ void Overlay::drain_gates(Instant now) {
             to.key = key_for(evicted.host, *peer);
             to.sender = evicted.host;
             to.boot = peer->boot;
-            const Endpoint asked_at = std::exchange(asked_at_, peer->source);
-            send_introduction(peer->endpoint, to, {}, ledger().papers_of(evicted.host));
-            asked_at_ = asked_at;
+            send_introduction({peer->endpoint, peer->source}, to, {},
+                              ledger().papers_of(evicted.host));
         },
         [&](auto& for_users) { outbox_.push(std::move(for_users)); },
     };

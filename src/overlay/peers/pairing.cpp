@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <variant>
 
-#include "crypto/hash.hpp"
 #include "overlay/overlay.hpp"
 #include "wire/native/extensions.hpp"
 
@@ -40,58 +39,20 @@ const wire::MemberRecord* Overlay::record_of_life(MemberId member, Boot boot) {
 /// ago.
 PairKey* Overlay::pair_with(Instant now, MemberId member, Boot boot) {
     if (!ledger().lets_in(member)) return nullptr;
-    if (PairKey* pair = pairs_.find(member, boot)) return pair;
+    if (PairKey* pair = sealer_.pairs().find(member, boot)) return pair;
     const wire::MemberRecord* const record = record_of_life(member, boot);
     if (record == nullptr) return nullptr;
     const auto theirs = native::boot_key_of(*record);
-    PairKey* pair = theirs ? pairs_.agree(now, member, boot, *theirs) : nullptr;
+    PairKey* pair = theirs ? sealer_.pairs().agree(now, member, boot, *theirs) : nullptr;
     if (pair != nullptr) ++counters_.key_agreements;
     return pair;
 }
 
-/// Null if the ring holds no such key.
-const crypto::SubKey* Overlay::key_to(PairKey& pair, KeyId key, MemberId receiver) {
-    if (pair.out.key_id != key) {
-        const auto derived =
-            ring_.derive_pair(key, pair.agreed, {identity_.member(), boot_}, {receiver, pair.boot});
-        if (!derived) return nullptr;
-        pair.out = {key, *derived};
-    }
-    return &pair.out.key;
-}
-
-const crypto::SubKey* Overlay::key_from(PairKey& pair, KeyId key, MemberId sender) {
-    if (pair.in.key_id != key) {
-        const auto derived =
-            ring_.derive_pair(key, pair.agreed, {sender, pair.boot}, {identity_.member(), boot_});
-        if (!derived) return nullptr;
-        pair.in = {key, *derived};
-    }
-    return &pair.in.key;
-}
-
-/// The tag of an empty plaintext, with `covered` as further associated data. Its nonce is the
-/// counter of the datagram, under which nothing else is sealed with the key of the pair.
-ByteView Overlay::pair_tag(const crypto::SubKey& key, std::uint64_t counter,
-                           const native::AssociatedData& associated, ByteView covered) {
-    covered_.assign(associated.begin(), associated.end());
-    covered_.insert(covered_.end(), covered.begin(), covered.end());
-    tag_.clear();
-    aead_.seal(key, counter, covered_, {}, tag_);
-    return tag_;
-}
-
-/// Checks the tag at the end of the body in `plain_`.
+/// Checks the tag at the end of the body that was opened last.
 bool Overlay::is_tagged(Instant now, ByteView datagram, const native::DatagramHeader& header) {
-    const auto parts = native::split_pair_tag(*plain_);
-    if (!parts) return false;
-    PairKey* pair = pair_with(now, header.sender, header.boot);
-    const crypto::SubKey* key =
-        pair == nullptr ? nullptr : key_from(*pair, header.key, header.sender);
-    if (key == nullptr) return false;
-    const auto associated = native::associated_data(datagram, identity_.member(), boot_);
-    const ByteView tag = pair_tag(*key, header.counter, associated, parts->covered);
-    return crypto::constant_time_equal(tag.first(native::kPairTagBytes), parts->tag);
+    const auto parts = native::split_pair_tag(*sealer_.plaintext());
+    PairKey* const pair = parts ? pair_with(now, header.sender, header.boot) : nullptr;
+    return pair != nullptr && sealer_.verify_tag(datagram, header, *pair, *parts);
 }
 
 Overlay::Speaker Overlay::speaker_of(Instant now, ByteView datagram,
@@ -151,8 +112,9 @@ void Overlay::look_for_own_record(Instant now, const Endpoint& from, MemberId se
 /// Sends an unauthenticated sender what it needs to authenticate: our record, so that it can derive
 /// the key of the pair; or its own record of another life, above which it must raise its
 /// incarnation. Signed records may be sent to anybody, and sending them changes nothing here.
-void Overlay::tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header) {
-    if (!strangers_.admit(now, to, false)) return;
+void Overlay::tell_record(Instant now, const AddressPair& path,
+                          const native::DatagramHeader& header) {
+    if (!strangers_.admit(now, path.remote, false)) return;
     const auto& membership = node_.membership();
     const wire::SharedRecord& held = membership.find(header.sender)->record;
     wire::RumorPush push;
@@ -161,19 +123,17 @@ void Overlay::tell_record(Instant now, const Endpoint& to, const native::Datagra
     Bytes body = native::encode_data_prefix(std::nullopt);
     const ByteView sections = encode_signed({std::move(push)});
     body.insert(body.end(), sections.begin(), sections.end());
-    transmit(
-        to,
-        seal(header.key, native::DatagramKind::data, header.sender, header.boot, ++counter_, body),
-        asked_at_);
+    transmit(path, sealer_.seal(header.key, native::DatagramKind::data,
+                                {header.sender, header.boot}, body));
 }
 
 /// A member that begins a life elsewhere gets its former record. If the former life goes on, the
 /// two then find each other at once (twins/twins.hpp).
-void Overlay::tell_former_life(Instant now, const Endpoint& to,
+void Overlay::tell_former_life(Instant now, const AddressPair& path,
                                const native::DatagramHeader& header) {
     const protocol::Member* known = node_.membership().find(header.sender);
     if (known == nullptr || known->record->boot == header.boot || known->record->leaving) return;
-    if (!is_at_home(header.sender, to)) tell_record(now, to, header);
+    if (!is_at_home(header.sender, path.remote)) tell_record(now, path, header);
 }
 
 }  // namespace grapevine::overlay

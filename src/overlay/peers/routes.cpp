@@ -70,14 +70,14 @@ void Overlay::guess_route(Peer& peer, const wire::MemberRecord& record) {
 }
 
 /// Sends a hello to all addresses of a member, unless that was done within `pause`.
-void Overlay::race(Instant now, MemberId member, Peer& peer, Duration pause) {
+void Overlay::race(Instant now, MemberId member, Peer& peer, Duration pause, SendFlags flags) {
     if (peer.raced_at != kNever && now - peer.raced_at < pause) return;
     peer.raced_at = now;
     const std::vector<Endpoint> routes = routes_of(member);
     if (routes.size() < 2) return;
     for (const Endpoint& route : routes) {
         if (contains(settings_.addresses, route)) continue;
-        say_hello(now, route, member);
+        say_hello(now, route, member, flags);
         unanswered_.back().is_race = true;
     }
 }
@@ -99,9 +99,7 @@ void Overlay::win_race(Peer& peer, SlidingQueue<Unanswered>::iterator hello) {
     for (Unanswered& sent : unanswered_) {
         if (sent.to != member || sent.datagram.empty()) continue;
         sent.at = winner;
-        is_dependent_ = is_writing_;
-        transmit(winner, std::exchange(sent.datagram, {}));
-        is_dependent_ = false;
+        transmit({winner}, std::exchange(sent.datagram, {}), {.is_dependent = is_writing_});
     }
 }
 

@@ -14,27 +14,28 @@ constexpr std::size_t kReclaimedPeers = 16;
 
 }  // namespace
 
-void Overlay::receive_from_twin(Instant now, const Endpoint& from, ByteView datagram,
+void Overlay::receive_from_twin(Instant now, const AddressPair& path, ByteView datagram,
                                 const native::DatagramHeader& header) {
     const bool is_hello = header.kind == native::DatagramKind::hello;
     if (!is_hello && header.kind != native::DatagramKind::challenge) return;
-    const auto key = stranger_key(now, from, header);
+    const auto key = stranger_key(now, path.remote, header);
     const MemberId receiver = is_hello ? kNobody : identity_.member();
     if (!key || !open(datagram, header, *key, receiver, is_hello ? Boot{} : boot_)) return;
     if (!greetings_.take(now)) return drop_input(counters_.dropped_limited);
     const wire::MemberRecord& own = *node_.membership().self_record();
     if (is_hello) {
-        if (!native::decode_hello(*plain_)) return drop_input(counters_.dropped_malformed);
-        twins_.hear_hello(now, own, from, header.boot);
+        if (!native::decode_hello(*sealer_.plaintext()))
+            return drop_input(counters_.dropped_malformed);
+        twins_.hear_hello(now, own, path.remote, header.boot);
     } else {
-        const auto greeting = native::decode_greeting(*plain_);
+        const auto greeting = native::decode_greeting(*sealer_.plaintext());
         if (!greeting) return drop_input(counters_.dropped_malformed);
         const Bytes text = native::encode_greeting_signed_part(*greeting, header.boot, boot_);
         if (!crypto::verify(identity_.public_key(), text, greeting->signature))
             return drop_input(counters_.dropped_unauthenticated);
-        twins_.hear_greeting(now, own, from, header.boot, *greeting);
+        twins_.hear_greeting(now, own, path.remote, header.boot, *greeting);
     }
-    drain_twins(now, header.key);
+    drain_twins(now, header.key, path.local);
     finish(now);
 }
 
@@ -50,7 +51,7 @@ void Overlay::look_for_twins(Instant now, const wire::Packet& packet) {
     }
 }
 
-void Overlay::drain_twins(Instant now, std::optional<KeyId> key) {
+void Overlay::drain_twins(Instant now, std::optional<KeyId> key, const Endpoint& local) {
     if (const std::uint64_t adopted = node_.records().counters().adopted;
         std::exchange(adopted_records_, adopted) != adopted) {
         twins_.note_old_disk(now);
@@ -59,11 +60,11 @@ void Overlay::drain_twins(Instant now, std::optional<KeyId> key) {
         wanted.greeting.signature = identity_.sign(
             native::encode_greeting_signed_part(wanted.greeting, boot_, wanted.boot));
         // Also after we have yielded: the last greeting tells the twin so.
-        put_out(
-            wanted.to,
-            seal(key ? *key : key_for_hello(), native::DatagramKind::challenge, identity_.member(),
-                 wanted.boot, ++counter_, native::encode_greeting(wanted.greeting)),
-            key ? asked_at_ : Endpoint{});
+        put_out({wanted.to, local},
+                sealer_.seal(key ? *key : key_for_hello(), native::DatagramKind::challenge,
+                             {identity_.member(), wanted.boot},
+                             native::encode_greeting(wanted.greeting)),
+                {});
     };
     const auto outrank = [&](const Twins::Outrank& wanted) {
         node_.outrank(now, wanted.above);

@@ -276,6 +276,11 @@ public:
     /// Nothing for a member that we never had.
     [[nodiscard]] std::optional<wire::RumorItem> item_for(MemberId member) const;
 
+    /// Whether this is another member, and alive or suspect.
+    [[nodiscard]] bool is_peer(MemberId id) const {
+        const Member* member = find(id);
+        return member != nullptr && id != self_ && member->is_present();
+    }
     [[nodiscard]] std::size_t peer_count() const override { return peer_count_; }
     [[nodiscard]] std::vector<MemberId> pick(Random& random, std::size_t count,
                                              MemberId except = kNobody) const override;

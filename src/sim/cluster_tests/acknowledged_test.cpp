@@ -129,7 +129,7 @@ TEST(Acknowledged, a_rotation_waits_until_each_disk_has_the_new_key) {
         world.run_for(20s);
         world.disk_faults(full).is_full = true;
         ASSERT_TRUE(world.rotate_keys(0));
-        const auto is_over = [&] { return world.overlay(0).rotation().is_over(); };
+        const auto is_over = [&] { return world.overlay(0).admin().rotation().is_over(); };
         EXPECT_FALSE(world.run_until(is_over, 1min)) << "the disk of m" << full << " is full";
         world.disk_faults(full) = {};
         EXPECT_TRUE(world.run_until(is_over, 10s));

@@ -63,11 +63,11 @@ struct Group {
         std::vector<HostIndex> hosts = world.members();
         world.random().shuffle(std::span(hosts));
         for (const HostIndex host : hosts) {
-            const auto ring = world.overlay(host).rotation().ring();
+            const auto ring = world.overlay(host).admin().rotation().ring();
             const auto notices = world.overlay(host).node().notices().fingerprint();
             world.kill(host, Crash::power);
             world.start(host);
-            EXPECT_EQ(world.overlay(host).rotation().ring(), ring);
+            EXPECT_EQ(world.overlay(host).admin().rotation().ring(), ring);
             EXPECT_EQ(world.overlay(host).node().notices().fingerprint(), notices);
             world.run_for(std::chrono::milliseconds(world.random().below(2000)));
         }
@@ -76,8 +76,8 @@ struct Group {
     Outcome<void> adopt(HostIndex host, const crypto::Identity& signer) {
         for (const wire::SharedNotice& notice : world.overlay(host).node().notices().all()) {
             GV_TRY_VOID(world.command(host, "adopt", [&](Overlay& overlay, Instant now) {
-                return overlay.adopt_notice(now, wire::NoticeKind{notice->kind}, notice->name,
-                                            signer);
+                return overlay.admin(now)->adopt_notice(now, wire::NoticeKind{notice->kind},
+                                                        notice->name, signer);
             }));
         }
         return {};
@@ -91,7 +91,7 @@ struct Group {
                                            chief));
     }
     void invite() {
-        invitation = world.overlay(0).rotation().ring();
+        invitation = world.overlay(0).admin().rotation().ring();
         world.start(kNewcomer);
     }
 };
@@ -107,15 +107,15 @@ bool asks_for_adoption(const Overlay& member) {
 
 auto has_only_key(std::uint8_t id) {
     return [id](const Overlay& member) {
-        const auto& ring = member.rotation().ring();
-        return member.rotation().plan() && ring.size() == 1 && ring.front().id == KeyId(id);
+        const auto& ring = member.admin().rotation().ring();
+        return member.admin().rotation().plan() && ring.size() == 1 && ring.front().id == KeyId(id);
     };
 }
 
 auto has_settings(RolloutStage stage, std::size_t count) {
     return [=](const Overlay& member) {
-        const auto& plan = member.rollout().plan();
-        return plan && plan->stage == stage && member.rollout().values().size() == count;
+        const auto& plan = member.admin().rollout().plan();
+        return plan && plan->stage == stage && member.admin().rollout().values().size() == count;
     };
 }
 
@@ -223,7 +223,8 @@ TEST(Operators, adoption_finishes_a_rotation_and_ends_a_trial) {
         EXPECT_EQ(group.adopt(0, former).error().code, Refusal::Code::forbidden);
         ASSERT_TRUE(group.adopt(0, group.chief));
         world.run_for(5s);
-        EXPECT_FALSE(world.overlay(0).rotation().is_over()) << "it still waits for the dead member";
+        EXPECT_FALSE(world.overlay(0).admin().rotation().is_over())
+            << "it still waits for the dead member";
         world.start(3);
         EXPECT_TRUE(group.soon_all(has_only_key(2)));
         EXPECT_TRUE(group.soon_all(has_settings(RolloutStage::returned, 0)));

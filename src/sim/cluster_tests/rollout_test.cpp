@@ -52,7 +52,7 @@ RolloutOrder bad_order(std::uint64_t seed) {
 }
 
 const overlay::Rollout& rollout(const World& world, HostIndex host) {
-    return world.overlay(host).rollout();
+    return world.overlay(host).admin().rollout();
 }
 
 std::vector<HostIndex> canaries(const World& world, HostIndex teller = 0) {

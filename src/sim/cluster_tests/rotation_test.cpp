@@ -22,7 +22,7 @@ using overlay::Rotation;
 /// Everybody holds the ring of `epoch` and nothing else.
 bool is_rotated(const World& world, std::uint64_t epoch = 3) {
     for (const HostIndex host : world.members()) {
-        const Rotation& rotation = world.overlay(host).rotation();
+        const Rotation& rotation = world.overlay(host).admin().rotation();
         if (rotation.epoch() != epoch || rotation.ring().size() != 1) return false;
     }
     return true;
@@ -70,10 +70,10 @@ TEST(Rotations, a_quiet_group_has_a_new_key_within_five_seconds) {
     for_each_seed(3, [](std::uint64_t seed) {
         World world(world_config(20, protocol::Profile::lan, seed));
         ASSERT_TRUE(start_and_converge(world));
-        const auto old_key = world.overlay(0).rotation().ring().front();
+        const auto old_key = world.overlay(0).admin().rotation().ring().front();
         ASSERT_TRUE(world.rotate_keys(4));
         EXPECT_TRUE(run_and_publish(world, 5s, [&] { return is_rotated(world); }));
-        EXPECT_NE(world.overlay(7).rotation().ring().front().secret, old_key.secret);
+        EXPECT_NE(world.overlay(7).admin().rotation().ring().front().secret, old_key.secret);
         EXPECT_EQ(dropped_for_keys(world), 0U);
         EXPECT_EQ(violations_of(world), "");
     });
@@ -133,9 +133,9 @@ TEST(Rotations, do_not_take_the_old_key_from_one_who_is_away) {
     world.run_for(10s);
     ASSERT_TRUE(world.rotate_keys(0));
     world.run_for(30s);
-    EXPECT_EQ(world.overlay(0).rotation().plan()->stage, RingPlan::Stage::install);
+    EXPECT_EQ(world.overlay(0).admin().rotation().plan()->stage, RingPlan::Stage::install);
     const auto standings =
-        world.overlay(0).rotation().standings(world.clock(0), world.overlay(0).node());
+        world.overlay(0).admin().rotation().standings(world.clock(0), world.overlay(0).node());
     for (const Rotation::Standing& standing : standings) {
         const bool is_away = world.host_of(standing.id) == 5;
         EXPECT_EQ(standing.step, is_away ? Rotation::Step::unknown : Rotation::Step::done);
@@ -152,7 +152,7 @@ TEST(Rotations, wait_for_a_host_that_reboots_unless_it_is_named) {
         world.run_for(3s);
         ASSERT_TRUE(world.rotate_keys(0));
         world.run_for(30s);
-        EXPECT_EQ(world.overlay(0).rotation().plan()->stage, RingPlan::Stage::install);
+        EXPECT_EQ(world.overlay(0).admin().rotation().plan()->stage, RingPlan::Stage::install);
         if (is_named) {
             ASSERT_TRUE(world.rotate_keys(0, {.without = {world.member_of(4)}}));
         } else {
@@ -183,7 +183,7 @@ TEST(Rotations, go_on_without_one_who_is_forgotten_or_named) {
 Rotation::Step step_of(const World& world, HostIndex viewer, HostIndex host) {
     const overlay::Overlay& overlay = world.overlay(viewer);
     for (const Rotation::Standing& standing :
-         overlay.rotation().standings(world.clock(viewer), overlay.node())) {
+         overlay.admin().rotation().standings(world.clock(viewer), overlay.node())) {
         if (world.host_of(standing.id) == host) return standing.step;
     }
     ADD_FAILURE() << "m" << viewer << " does not know m" << host;
@@ -198,7 +198,7 @@ TEST(Rotations, a_waiver_holds_on_all_members_until_the_next_rotation) {
     ASSERT_TRUE(world.rotate_keys(0, {.without = {world.member_of(4)}}));
     world.run_for(10s);
     ASSERT_TRUE(is_rotated(world));
-    ASSERT_FALSE(world.overlay(0).rotation().is_driving());
+    ASSERT_FALSE(world.overlay(0).admin().rotation().is_driving());
     for (const HostIndex host : world.members()) {
         EXPECT_EQ(step_of(world, host, 4), Rotation::Step::waived) << host;
     }
@@ -218,7 +218,7 @@ TEST(Rotations, the_driver_keeps_the_waiver_of_one_who_died_with_the_new_key) {
     world.run_for(5s);
     ASSERT_TRUE(world.rotate_keys(0, {.without = {world.member_of(3), world.member_of(4)}}));
     world.run_for(10s);
-    ASSERT_FALSE(world.overlay(0).rotation().is_driving());
+    ASSERT_FALSE(world.overlay(0).admin().rotation().is_driving());
     EXPECT_EQ(step_of(world, 0, 3), Rotation::Step::waived);
 }
 
@@ -267,7 +267,7 @@ TEST(Rotations, outlive_restarts_and_outrank_the_configured_key) {
     world.run_for(10s);
     EXPECT_TRUE(is_rotated(world));
     EXPECT_EQ(world.why_not_converged(), "");
-    EXPECT_EQ(world.overlay(2).rotation().overruled(), std::vector{KeyId(1)});
+    EXPECT_EQ(world.overlay(2).admin().rotation().overruled(), std::vector{KeyId(1)});
 }
 
 TEST(Rotations, a_newcomer_with_the_old_key_gets_the_new_one_at_any_stage) {
@@ -277,7 +277,7 @@ TEST(Rotations, a_newcomer_with_the_old_key_gets_the_new_one_at_any_stage) {
         world.run_for(5s);
         ASSERT_TRUE(world.rotate_keys(0));
         world.run_for(between(world.random(), 0ms, 1s));
-        const auto& ring = world.overlay(1).rotation().ring();
+        const auto& ring = world.overlay(1).admin().rotation().ring();
         const bool is_in_time = ring.size() == 2;
         world.start(7);
         world.run_for(40s);

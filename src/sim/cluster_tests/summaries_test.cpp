@@ -87,7 +87,7 @@ struct Planet {
         ASSERT_TRUE(world.set_zone_value(host, "load", std::to_string(load)));
     }
     [[nodiscard]] const protocol::Astrolabe* zones(HostIndex host) const {
-        return world.overlay(host).summaries().zones();
+        return world.overlay(host).admin().summaries().zones();
     }
     /// Over the top table of a host.
     [[nodiscard]] std::pair<std::uint64_t, std::int64_t> total(HostIndex host) const {
@@ -224,7 +224,7 @@ TEST(Summaries, only_what_an_operator_has_signed_is_run) {
     ASSERT_TRUE(planet.until_all_say(8, 0)) << planet.story();
     planet.world.run_for(2s);
     for (const HostIndex host : planet.world.members()) {
-        EXPECT_TRUE(planet.world.overlay(host).summaries().statements().empty());
+        EXPECT_TRUE(planet.world.overlay(host).admin().summaries().statements().empty());
     }
 }
 
@@ -268,8 +268,8 @@ TEST(Summaries, without_a_path_there_are_none_and_they_cost_nothing) {
     World world(config);
     ASSERT_TRUE(start_and_converge(world));
     world.run_for(10s);
-    EXPECT_FALSE(world.overlay(0).summaries().is_on());
-    EXPECT_EQ(world.overlay(0).summaries().counters().talks, 0U);
+    EXPECT_FALSE(world.overlay(0).admin().summaries().is_on());
+    EXPECT_EQ(world.overlay(0).admin().summaries().counters().talks, 0U);
     EXPECT_FALSE(world.set_zone_value(0, "load", "1"));
 }
 

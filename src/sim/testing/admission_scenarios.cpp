@@ -85,8 +85,10 @@ std::string theft(std::uint64_t seed) {
         "no rotation");
     group.expect(!world.has_key_to_copy(5, 0) && world.has_key_to_copy(4, 0), "copies are wrong");
     group.expect_no_gap(rest, 15s);
-    group.expect(world.overlay(0).rotation().ring().front().id == KeyId(2), "the rotation waits");
-    group.expect(world.overlay(5).rotation().ring().size() == 1, "the thief has the new key");
+    group.expect(world.overlay(0).admin().rotation().ring().front().id == KeyId(2),
+                 "the rotation waits");
+    group.expect(world.overlay(5).admin().rotation().ring().size() == 1,
+                 "the thief has the new key");
     group.expect(!overlay::hosts_in_map(world.overlay(3).node(), world.clock(3)).contains(stolen),
                  "its entries stay");
     group.expect(!group.has_key(5, "secret") && !group.has_key(0, "forged"), "data has passed");

@@ -101,7 +101,7 @@ void AdmissionWorld::eavesdrop(HostIndex from, HostIndex to, ByteView datagram) 
     if (header->kind == native::DatagramKind::paired)
         return expect(!sender.ledger().is_evicted(receiver.member), "an evicted host gets data");
     if (header->kind != native::DatagramKind::data) return;
-    const auto key = make_ring(sender.settings(), sender.rotation().ring())
+    const auto key = make_ring(sender.settings(), sender.admin().rotation().ring())
                          .derive(header->key, header->sender, header->boot);
     Bytes plain;
     if (!key ||

@@ -299,7 +299,7 @@ private:
     // -- Summaries --
 
     [[nodiscard]] const protocol::Astrolabe* zones_of(HostIndex host) const {
-        return world_.overlay(host).summaries().zones();
+        return world_.overlay(host).admin().summaries().zones();
     }
 
     /// `visit(host, zone, row)` for all rows of all members. The zone of a host is its datacenter.

@@ -172,7 +172,7 @@ void Fleet::install(HostIndex index, const std::string& name) {
     if (members.empty()) {
         host(index).keys = {{KeyId(1), crypto::Secret<32>(std::array<std::uint8_t, 32>{1})}};
     } else {
-        host(index).keys = world_.overlay(members.front()).rotation().ring();
+        host(index).keys = world_.overlay(members.front()).admin().rotation().ring();
     }
     if (has_admission_ && !members.empty()) {
         host(index).sponsor = std::ranges::min(

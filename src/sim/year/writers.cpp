@@ -53,12 +53,12 @@ void Writers::drain() {
 
 void Writers::rotate() {
     World& world = fleet_.world();
-    const KeyId old = world.overlay(0).rotation().ring().front().id;
-    overlay::Overlay::RotationOrder order;
+    const KeyId old = world.overlay(0).admin().rotation().ring().front().id;
+    overlay::Administration::RotationOrder order;
     order.signer = &fleet_.operator_key();
     const bool has_begun = world.rotate_keys(0, order).has_value();
     fleet_.run(20s);
-    const auto& ring = world.overlay(0).rotation().ring();
+    const auto& ring = world.overlay(0).admin().rotation().ring();
     const bool is_done = has_begun && ring.size() == 1 && ring.front().id != old;
     card_.note(is_done ? "the key is rotated" : "the rotation does not end");
     if (!is_done) return;
@@ -105,7 +105,7 @@ void Writers::audit(HostIndex host) {
     std::erase_if(wiped_, [&](const std::string& key) {
         return has(host, key) && lose(key + " is back after its wipe");
     });
-    for (const crypto::OverlayKey& key : fleet_.world().overlay(host).rotation().ring()) {
+    for (const crypto::OverlayKey& key : fleet_.world().overlay(host).admin().rotation().ring()) {
         if (removed_keys_.erase(key.id) > 0) lose("a key is valid again after its rotation");
     }
     const auto own = fleet_.api(host)->find_own(kDrainedService);

@@ -101,14 +101,14 @@ SummaryView::Row view_of(const protocol::Astrolabe& zones, Instant now,
 
 std::vector<KeyText> AdminRequests::ring() const {
     std::vector<KeyText> ring;
-    for (const crypto::OverlayKey& key : overlay_.rotation().ring()) {
+    for (const crypto::OverlayKey& key : overlay_.admin().rotation().ring()) {
         ring.push_back({key.id.value(), key.secret.bytes()});
     }
     return ring;
 }
 
 control::KeysView AdminRequests::keys() const {
-    const Rotation& rotation = overlay_.rotation();
+    const Rotation& rotation = overlay_.admin().rotation();
     control::KeysView view;
     view.epoch = rotation.epoch();
     view.stage = rotation.plan() ? std::string(to_string(rotation.plan()->stage)) : "none";
@@ -142,7 +142,7 @@ control::KeysView AdminRequests::keys() const {
 
 Outcome<control::Decided<control::KeysView>> AdminRequests::rotate_keys(
     const control::RotateKeys& wanted) {
-    overlay::Overlay::RotationOrder order;
+    overlay::Administration::RotationOrder order;
     std::optional<OperatorSigner> signer;
     if (wanted.by.is_given()) {
         signer = GV_TRY(OperatorSigner::from(wanted.by));
@@ -161,7 +161,8 @@ Outcome<control::Decided<control::KeysView>> AdminRequests::rotate_keys(
     for (const std::string& member : wanted.without) {
         order.without.push_back(GV_TRY(find_awaited(member)));
     }
-    const Outcome<void> begun = overlay_.rotate_keys(pump_.loop.now(), order);
+    const Instant now = pump_.loop.now();
+    const Outcome<void> begun = overlay_.admin(now)->rotate_keys(now, order);
     if (!begun && signer) return signer->answer<control::KeysView>(begun.error());
     GV_TRY_VOID(begun);
     pump_.drain_change();
@@ -174,7 +175,7 @@ Outcome<MemberId> AdminRequests::find_awaited(const std::string& member) const {
     auto found = find_member(overlay_.node().membership(), member);
     if (found) return found;
     for (const Rotation::Standing& standing :
-         overlay_.rotation().standings(pump_.loop.now(), overlay_.node())) {
+         overlay_.admin().rotation().standings(pump_.loop.now(), overlay_.node())) {
         if (id_text(standing.id) == member) return standing.id;
     }
     return found;
@@ -184,7 +185,7 @@ Outcome<control::Decided<control::WipeView>> AdminRequests::wipe(const control::
     const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
     const Instant now = pump_.loop.now();
     pump_.sync_wall_clock(now);
-    const auto wiped = overlay_.wipe(now, signer.at(), wanted.part, signer);
+    const auto wiped = overlay_.admin(now)->wipe(now, signer.at(), wanted.part, signer);
     if (!wiped) return signer.answer<control::WipeView>(wiped.error());
     pump_.drain_change();
     return view_of(*wiped);
@@ -205,8 +206,9 @@ std::vector<control::DecisionView> AdminRequests::decisions() const {
 Outcome<control::Decided<std::vector<control::DecisionView>>> AdminRequests::adopt(
     const control::AdoptDecision& wanted) {
     const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
-    const auto adopted = overlay_.adopt_notice(
-        pump_.loop.now(), static_cast<wire::NoticeKind>(wanted.kind), wanted.name, signer);
+    const Instant now = pump_.loop.now();
+    const auto adopted = overlay_.admin(now)->adopt_notice(
+        now, static_cast<wire::NoticeKind>(wanted.kind), wanted.name, signer);
     if (!adopted) return signer.answer<std::vector<control::DecisionView>>(adopted.error());
     pump_.drain_change();
     return decisions();
@@ -217,9 +219,9 @@ void AdminRequests::log_keys(const overlay::Overlay::KeysChanged& changed) const
     runtime::log::info("overlay", "'{}': keys {}, the first seals (rotation {}, stage {})", name,
                        fmt::join(numbers_of(changed.held), ", "), changed.epoch,
                        to_string(changed.stage));
-    for (const KeyId id : overlay_.rotation().overruled()) {
+    for (const KeyId id : overlay_.admin().rotation().overruled()) {
         if (changed.stage != overlay::RingPlan::Stage::remove) break;
-        if (id == overlay_.rotation().ignored_first_key()) continue;
+        if (id == overlay_.admin().rotation().ignored_first_key()) continue;
         runtime::log::warn("overlay",
                            "'{}': key {} of the configuration was taken away by a rotation and is "
                            "not used; the keys in the state folder are. If a file names it, take "
@@ -282,7 +284,7 @@ void AdminRequests::log_use(const overlay::Overlay::Sponsored& use) const {
 // -- Roll-outs --
 
 control::RolloutView AdminRequests::rollout() const {
-    const Rollout& rollout = overlay_.rollout();
+    const Rollout& rollout = overlay_.admin().rollout();
     control::RolloutView view;
     view.epoch = rollout.state().epoch;
     view.stage = view.epoch == 0 ? "none" : "unread";
@@ -311,7 +313,8 @@ Outcome<control::Decided<control::RolloutView>> AdminRequests::propose_rollout(
     overlay::RolloutOrder order = GV_TRY(rollout_order(wanted));
     const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
     std::memcpy(&order.salt, signer.random().data(), sizeof(order.salt));
-    const auto proposed = overlay_.propose_settings(pump_.loop.now(), order, signer);
+    const Instant now = pump_.loop.now();
+    const auto proposed = overlay_.admin(now)->propose_settings(now, order, signer);
     if (!proposed) return signer.answer<control::RolloutView>(proposed.error());
     pump_.drain_change();
     return rollout();
@@ -327,22 +330,24 @@ Outcome<control::Decided<control::RolloutView>> AdminRequests::decide_common_set
     const CommonSettings next =
         GV_TRY(changed_common_settings(decided_common_settings(overlay_.node()), wanted.settings));
     const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
+    const Instant now = pump_.loop.now();
     const auto decided =
-        overlay_.decide_common_settings(pump_.loop.now(), encode_common_settings(next), signer);
+        overlay_.admin(now)->decide_common_settings(now, encode_common_settings(next), signer);
     if (!decided) return signer.answer<control::RolloutView>(decided.error());
     pump_.drain_change();
     return rollout();
 }
 
 Outcome<control::RolloutView> AdminRequests::return_rollout() {
-    GV_TRY_VOID(overlay_.take_settings_back(pump_.loop.now()));
+    const Instant now = pump_.loop.now();
+    GV_TRY_VOID(overlay_.admin(now)->take_settings_back(now));
     pump_.drain_change();
     return rollout();
 }
 
 void AdminRequests::log_settings(const overlay::Overlay::ConfigChanged& changed) const {
     const std::string& name = overlay_.settings().name;
-    const Rollout& rollout = overlay_.rollout();
+    const Rollout& rollout = overlay_.admin().rollout();
     std::string set;
     for (const auto& [id, value] : rollout.values()) {
         set += fmt::format(" {}={}", live_setting_name(id), live_value_text(id, value));
@@ -430,7 +435,7 @@ Outcome<control::Decided<control::SummaryView>> AdminRequests::set_checked_summa
         statement.expires =
             WallTime{signer.at().unix_ms + static_cast<std::int64_t>(*wanted.expires_in_ms)};
     }
-    const auto set = overlay_.set_summary(now, std::move(statement), signer);
+    const auto set = overlay_.admin(now)->set_summary(now, std::move(statement), signer);
     if (!set) return signer.answer<control::SummaryView>(set.error());
     pump_.drain_change();
     return summary();

@@ -190,7 +190,7 @@ Bytes NamedQueries::built_in_answer(std::string_view name) const {
                            overlay_.node().membership().self_record()->protocol_max);
     } else if (name == "keys") {
         std::string ids;
-        const auto& ring = overlay_.rotation().ring();
+        const auto& ring = overlay_.admin().rotation().ring();
         for (const auto& key : ring) {
             ids += fmt::format("{}{}", ids.empty() ? "" : ",", key.id.value());
         }
@@ -198,7 +198,8 @@ Bytes NamedQueries::built_in_answer(std::string_view name) const {
     } else if (name == "clock") {
         text = fmt::format(R"({{"wall_us":{}}})", runtime::wall_microseconds());
     } else {
-        text = fmt::format(R"({{"epoch":{},"fingerprint":"{}"}})", overlay_.rollout().running(),
+        text = fmt::format(R"({{"epoch":{},"fingerprint":"{}"}})",
+                           overlay_.admin().rollout().running(),
                            config_fingerprint(overlay_.settings()));
     }
     const ByteView bytes = as_bytes(text);

@@ -1,11 +1,11 @@
+#include "overlay/peers/signatures.hpp"
+
 #include <algorithm>
 
 #include "base/mutant.hpp"
-#include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
+#include "wire/native/codec.hpp"
 
-// Verifies incoming votes before they reach the node, and signs our outgoing ones. Format of a
-// vote: wire/native/FORMAT.md, section 7.1; its weight: protocol/membership/membership.hpp.
 namespace grapevine::overlay {
 namespace {
 
@@ -18,38 +18,34 @@ bool is_blank(const wire::Vote& vote) {
 
 }  // namespace
 
-// -- Votes of others -----------------------------------------------------------------------------
-
-/// Removes unproven data from the packet: votes of unknown members, and sections with a false
-/// signature. The sender of these has not verified them, or has forged them.
-void Overlay::check_votes(Instant now, MemberId from, wire::Packet& packet) {
-    std::size_t false_count = 0;
+VoteChecker::Removed VoteChecker::check(Instant now, wire::Packet& packet) {
+    Removed removed;
     std::erase_if(packet, [&](wire::Section& section) {
         Truth truth = Truth::proven;
         if (auto* push = std::get_if<wire::RumorPush>(&section)) {
-            truth = check_push(packet, *push);
+            truth = check_push(packet, *push, removed);
         } else if (const auto* verdict = std::get_if<wire::BurstVerdict>(&section)) {
             if (!verdict->vote) return false;
-            truth = check_vote(packet, verdict->target, verdict->incarnation, *verdict->vote);
+            truth =
+                check_vote(packet, verdict->target, verdict->incarnation, *verdict->vote, removed);
         }
-        if (truth == Truth::lie) ++false_count;
+        if (truth == Truth::lie) ++removed.false_sections;
         return truth != Truth::proven;
     });
-    if (false_count == 0) return;
-    counters_.dropped_vote += false_count;
-    if (now < next_report_) return;
-    next_report_ = now + kLiarReportInterval;
-    outbox_.push(LiarFound{from});
+    removed.is_report_due = removed.false_sections > 0 && now >= next_report_;
+    if (removed.is_report_due) next_report_ = now + kLiarReportInterval;
+    return removed;
 }
 
-Overlay::Truth Overlay::check_push(const wire::Packet& packet, wire::RumorPush& push) {
+VoteChecker::Truth VoteChecker::check_push(const wire::Packet& packet, wire::RumorPush& push,
+                                           Removed& removed) {
     for (wire::RumorItem& item : push.items) {
         auto* accusation = std::get_if<wire::Accusation>(&item);
         if (accusation == nullptr) continue;
         bool is_lie = false;
         std::erase_if(accusation->votes, [&](const wire::Vote& vote) {
             const Truth truth =
-                check_vote(packet, accusation->member, accusation->incarnation, vote);
+                check_vote(packet, accusation->member, accusation->incarnation, vote, removed);
             is_lie |= truth == Truth::lie;
             return truth == Truth::unknown;
         });
@@ -58,32 +54,60 @@ Overlay::Truth Overlay::check_push(const wire::Packet& packet, wire::RumorPush& 
     return Truth::proven;
 }
 
-Overlay::Truth Overlay::check_vote(const wire::Packet& packet, MemberId member,
-                                   Incarnation incarnation, const wire::Vote& vote) {
+VoteChecker::Truth VoteChecker::check_vote(const wire::Packet& packet, MemberId member,
+                                           Incarnation incarnation, const wire::Vote& vote,
+                                           Removed& removed) {
     const wire::MemberRecord* voter = voter_of(packet, vote.voter);
-    if (voter == nullptr) return drop_input(counters_.unknown_voters, Truth::unknown);
-    const bool is_true = records_->votes().verify(voter->public_key, member, incarnation, vote);
+    if (voter == nullptr) return drop_input(removed.unknown_votes, Truth::unknown);
+    const bool is_true = cache_.verify(voter->public_key, member, incarnation, vote);
     return is_true ? Truth::proven : Truth::lie;
 }
 
 /// The record of a known member, or one in this packet. Valid while neither changes.
-const wire::MemberRecord* Overlay::voter_of(const wire::Packet& packet, MemberId voter) const {
-    if (const protocol::Member* known = node_.membership().find(voter)) return known->record.get();
+const wire::MemberRecord* VoteChecker::voter_of(const wire::Packet& packet, MemberId voter) const {
+    if (const protocol::Member* known = membership_.find(voter)) return known->record.get();
     for (const wire::Section& section : packet) {
         const auto* push = std::get_if<wire::RumorPush>(&section);
         if (push == nullptr) continue;
         for (const wire::RumorItem& item : push->items) {
             const auto* record = std::get_if<wire::SharedRecord>(&item);
             if (record == nullptr || (*record)->member != voter) continue;
-            if (ledger().lets_in(**record) || GV_MUTANT(count_any_voter)) return record->get();
+            if (ledger_.lets_in(**record) || GV_MUTANT(count_any_voter)) return record->get();
         }
     }
     return nullptr;
 }
 
-// -- Ours ----------------------------------------------------------------------------------------
+Bytes& PacketSigner::encode(const wire::Packet& packet) {
+    const MemberId self = identity_.member();
+    const auto is_own = [self](const wire::RumorItem& item) {
+        const auto* record = std::get_if<wire::SharedRecord>(&item);
+        return record != nullptr && (*record)->member == self;
+    };
+    const auto has_own = [&](const wire::Section& section) {
+        const auto* push = std::get_if<wire::RumorPush>(&section);
+        return has_own_vote(section) ||
+               (push != nullptr && std::ranges::any_of(push->items, is_own));
+    };
+    sections_.clear();
+    if (std::ranges::none_of(packet, has_own)) {
+        wire::native::append(sections_, packet);
+        return sections_;
+    }
+    wire::Packet signed_packet = packet;
+    for (wire::Section& section : signed_packet) {
+        sign_own_votes(section);
+        auto* push = std::get_if<wire::RumorPush>(&section);
+        if (push == nullptr) continue;
+        for (wire::RumorItem& item : push->items) {
+            if (is_own(item)) item = signed_self(std::get<wire::SharedRecord>(item));
+        }
+    }
+    wire::native::append(sections_, signed_packet);
+    return sections_;
+}
 
-bool Overlay::has_own_vote(const wire::Section& section) const {
+bool PacketSigner::has_own_vote(const wire::Section& section) const {
     const auto is_ours = [this](const wire::Vote& vote) {
         return vote.voter == identity_.member() && is_blank(vote);
     };
@@ -98,7 +122,7 @@ bool Overlay::has_own_vote(const wire::Section& section) const {
     });
 }
 
-void Overlay::sign_own_votes(wire::Section& section) {
+void PacketSigner::sign_own_votes(wire::Section& section) {
     const auto sign = [this](MemberId member, Incarnation incarnation, wire::Vote& vote) {
         if (vote.voter == identity_.member() && is_blank(vote)) {
             vote = own_votes_.sign(identity_, member, incarnation, vote.is_refused);
@@ -117,6 +141,15 @@ void Overlay::sign_own_votes(wire::Section& section) {
             sign(accusation->member, accusation->incarnation, vote);
         }
     }
+}
+
+wire::SharedRecord PacketSigner::signed_self(const wire::SharedRecord& record) {
+    if (record == unsigned_self_) return signed_self_;
+    wire::MemberRecord copy = *record;
+    copy.signature = identity_.sign(wire::native::encode_record_signed_part(copy));
+    unsigned_self_ = record;
+    signed_self_ = std::make_shared<const wire::MemberRecord>(std::move(copy));
+    return signed_self_;
 }
 
 }  // namespace grapevine::overlay
