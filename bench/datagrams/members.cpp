@@ -93,8 +93,8 @@ Bytes stray_ack() {
 }
 
 Bytes ping(const overlay::Overlay& overlay) {
-    const wire::Summary summary{overlay.node().view_fingerprint(),
-                                overlay.node().events().summary()};
+    const wire::Summary summary{overlay.node().sync().fingerprint(),
+                                overlay.node().bus().events().summary()};
     return native::encode({wire::Ping{ProbeSequence(1), summary}});
 }
 

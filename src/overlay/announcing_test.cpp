@@ -228,12 +228,12 @@ TEST(Announcing, a_recorded_announcement_changes_nothing_for_those_that_heard_it
     lan.remove(2);
     lan.run_for(60s);  // Its death is known: it is a stranger again.
     const Endpoint victim = Endpoint::v4(192, 0, 2, 66, 9470);
-    const std::uint64_t view = lan.at(1).node().view_fingerprint();
+    const std::uint64_t view = lan.at(1).node().sync().fingerprint();
     for (const Sent& announcement : recorded) {
         EXPECT_TRUE(lan.hear(1, victim, announcement.bytes).empty());
         EXPECT_TRUE(lan.hear(1, voice_of(announcement.from), announcement.bytes).empty());
     }
-    EXPECT_EQ(lan.at(1).node().view_fingerprint(), view);
+    EXPECT_EQ(lan.at(1).node().sync().fingerprint(), view);
 }
 
 TEST(Announcing, a_recorded_announcement_draws_a_hello_from_those_that_did_not_and_only_once) {

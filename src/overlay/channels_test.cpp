@@ -22,7 +22,7 @@ struct Questions : ::testing::Test {
         wire.add(2, {"10.0.0.1:9471"});
         wire.add(3, {"10.0.0.1:9471"});
         wire.run_for(3s);
-        wire.node(3)->channels(wire.now())->set_interest(wire.now(), {"question.*"});
+        wire.node(3)->bus(wire.now())->channels().set_interest(wire.now(), {"question.*"});
         wire.run_for(5s);
     }
     void publish(int host, const std::string& topic, protocol::PublishOptions options = {}) {
@@ -42,7 +42,8 @@ struct Questions : ::testing::Test {
     }
     protocol::EventKey first_question() {
         const protocol::Node& node = wire.at(1).node();
-        return {{node.membership().self(), node.epoch(), node.channels().channel_of("question.a")},
+        return {{node.membership().self(), node.bus().epoch(),
+                 node.bus().channels().channel_of("question.a")},
                 EventSequence{1}};
     }
 
@@ -55,8 +56,8 @@ TEST_F(Questions, are_told_to_readers_and_to_who_asked) {
     EXPECT_EQ(told(1), "question.a ");
     EXPECT_EQ(told(2), "");
     EXPECT_EQ(told(3), "question.a ");
-    EXPECT_EQ(wire.at(2).node().event_counters().delivered, 0U);
-    EXPECT_EQ(wire.at(3).node().event_counters().delivered, 1U);
+    EXPECT_EQ(wire.at(2).node().bus().counters().delivered, 0U);
+    EXPECT_EQ(wire.at(3).node().bus().counters().delivered, 1U);
 }
 
 TEST_F(Questions, an_answer_waits_for_its_question_on_another_channel) {
@@ -72,7 +73,7 @@ TEST_F(Questions, an_answer_waits_for_its_question_on_another_channel) {
 
 TEST_F(Questions, a_question_waits_for_an_event_of_everybody) {
     const protocol::Node& node = wire.at(2).node();
-    const protocol::EventKey news{{node.membership().self(), node.epoch()}, EventSequence{1}};
+    const protocol::EventKey news{{node.membership().self(), node.bus().epoch()}, EventSequence{1}};
     publish(1, "question.a", {.after = {news}});
     wire.run_for(500ms);
     EXPECT_EQ(told(3), "");

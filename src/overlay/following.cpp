@@ -110,7 +110,8 @@ void Overlay::apply(Instant now, protocol::Node::Action& action) {
 void Overlay::open_connection(Instant now, MemberId peer) {
     const Peer* const route_to = route(peer);
     if (route_to == nullptr)
-        return node_.connection_closed(now, {peer, protocol::FeedConnection::Role::client});
+        return node_.bus(now)->connection_closed(now,
+                                                 {peer, protocol::FeedConnection::Role::client});
     outbox_.push(OpenConnection{peer, route_to->endpoint});
 }
 
@@ -128,7 +129,7 @@ void Overlay::send_on_connection(SendOnConnection send) {
 void Overlay::receive_frame(Instant now, protocol::FeedConnection connection, ByteView frame) {
     counters_.bytes_received += frame.size();
     if (!ledger().lets_in(connection.peer)) return drop_input(counters_.dropped_unadmitted);
-    node(now)->connection_received(now, connection, frame);
+    node(now)->bus(now)->connection_received(now, connection, frame);
 }
 
 void Overlay::persist(storage::Batch batch) {

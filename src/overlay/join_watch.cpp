@@ -147,8 +147,8 @@ void add_flapping(Instant now, const Overlay& overlay, std::vector<control::Cond
 }
 
 void add_flood(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) {
-    auto flood = overlay.node().events().flood(now);
-    if (!flood) flood = overlay.node().channels().flood(now);
+    auto flood = overlay.node().bus().events().flood(now);
+    if (!flood) flood = overlay.node().bus().channels().flood(now);
     if (!flood) return;
     const MemberId publisher = flood->stream.publisher;
     const protocol::Member* const member = overlay.node().membership().find(publisher);
@@ -162,7 +162,7 @@ void add_flood(Instant now, const Overlay& overlay, std::vector<control::Conditi
 
 void add_hold_up(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) {
     const protocol::Member* const member =
-        overlay.node().membership().find(overlay.node().events().held_up_by(now));
+        overlay.node().membership().find(overlay.node().bus().events().held_up_by(now));
     if (member == nullptr) return;
     present.push_back(
         {control::ConditionKind::events_held_up,

@@ -116,12 +116,12 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
         announcer_.emplace([this](MemberId member) { return node_.membership().is_peer(member); },
                            mix64(start.seed + 3));
     }
-    if (start.started.unix_ms > 0) node_.set_wall(Instant{}, start.started.unix_ms * 1000);
+    if (start.started.unix_ms > 0) node_.clock().set(Instant{}, start.started.unix_ms * 1000);
     if (!admin_.rollout().values().empty()) node_.configure(Instant{}, admin_.rollout().config());
     node_.restore_state({start.state.salt, std::move(start.state.floor), start.state.horizon},
                         start.state.cells, start.state.damaged_ids);
     cached_peers_ = start.image.peers;
-    node_.restore_streams(start.now, start.image.streams, start.image.peers.size());
+    node_.bus().restore_streams(start.now, start.image.streams, start.image.peers.size());
     if (!start.state.stray_rows.empty())
         persist(storage::erase_stray_rows(settings_.name, start.state));
     if (!start.image.has_identity) {
@@ -133,7 +133,7 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
 void Overlay::persist_incarnation(Incarnation incarnation) {
     storage::Batch batch = storage::save_incarnation(settings_.name, incarnation);
     // The epoch changes only together with the incarnation.
-    batch.writes.push_back(storage::save_epoch(settings_.name, node_.epoch()));
+    batch.writes.push_back(storage::save_epoch(settings_.name, node_.bus().epoch()));
     persist(std::move(batch));
 }
 

@@ -31,8 +31,8 @@ struct Snapshot {
 
 Snapshot snapshot(const Overlay& overlay) {
     const auto& node = overlay.node();
-    return {overlay.node().view_fingerprint(), node.membership().member_count(),
-            node.events().counters().delivered,
+    return {overlay.node().sync().fingerprint(), node.membership().member_count(),
+            node.bus().events().counters().delivered,
             node.membership().self_record()->incarnation.value(), overlay.session_count()};
 }
 
@@ -88,8 +88,8 @@ TEST(Writing, probes_go_while_all_else_depends_on_a_write) {
 }
 
 TEST_F(Trio, members_meet_through_one_seed_and_agree) {
-    EXPECT_EQ(wire_.at(1).node().view_fingerprint(), wire_.at(2).node().view_fingerprint());
-    EXPECT_EQ(wire_.at(1).node().view_fingerprint(), wire_.at(3).node().view_fingerprint());
+    EXPECT_EQ(wire_.at(1).node().sync().fingerprint(), wire_.at(2).node().sync().fingerprint());
+    EXPECT_EQ(wire_.at(1).node().sync().fingerprint(), wire_.at(3).node().sync().fingerprint());
 }
 
 TEST_F(Trio, members_that_heard_of_each_other_never_shake_hands) {
@@ -114,10 +114,10 @@ TEST_F(Trio, a_request_for_a_vote_on_a_dead_member_is_answered_with_its_death) {
     const MemberId gone = id_of(3);
     const auto items_told = [&] {
         Overlay& asked = wire_.at(1);
-        const std::uint64_t before = asked.node().counters().records_pushed;
+        const std::uint64_t before = asked.node().sync().counters().records_pushed;
         asked.node(wire_.now())
             ->receive(wire_.now(), id_of(2), {wire::BurstRequest{ProbeSequence(1), gone, {}}});
-        return asked.node().counters().records_pushed - before;
+        return asked.node().sync().counters().records_pushed - before;
     };
     EXPECT_EQ(items_told(), 0U);
     wire_.remove(3);
@@ -205,7 +205,7 @@ TEST_F(Trio, a_restarted_member_is_found_again_with_a_higher_incarnation) {
     ASSERT_NE(member, nullptr);
     EXPECT_EQ(member->status, wire::Status::alive);
     EXPECT_GE(member->incarnation, Incarnation(2));
-    EXPECT_EQ(wire_.at(1).node().view_fingerprint(), wire_.at(3).node().view_fingerprint());
+    EXPECT_EQ(wire_.at(1).node().sync().fingerprint(), wire_.at(3).node().sync().fingerprint());
 }
 
 TEST_F(Trio, a_member_comes_back_by_its_peer_cache_when_the_seed_is_gone) {
@@ -228,7 +228,7 @@ TEST_F(Trio, events_arrive_after_restarts_within_one_second_and_with_a_clock_set
         wire_.run_for(3s);
         ASSERT_TRUE(wire_.node(3)->publish(wire_.now(), WallTime{}, "life", Bytes{1}));
         wire_.run_for(1s);
-        EXPECT_EQ(wire_.at(1).node().events().counters().delivered, ++published);
+        EXPECT_EQ(wire_.at(1).node().bus().events().counters().delivered, ++published);
     }
 }
 
@@ -248,10 +248,10 @@ TEST_F(Trio, events_after_a_restored_snapshot_are_no_old_ones) {
     wire_.restore(3, snapshot);
     wire_.add(3, {"10.0.0.1:9471"});
     wire_.run_for(3s);
-    const auto before = wire_.at(1).node().events().counters().delivered;
+    const auto before = wire_.at(1).node().bus().events().counters().delivered;
     ASSERT_TRUE(wire_.node(3)->publish(wire_.now(), WallTime{}, "life", Bytes{2}));
     wire_.run_for(1s);
-    EXPECT_EQ(wire_.at(1).node().events().counters().delivered, before + 1);
+    EXPECT_EQ(wire_.at(1).node().bus().events().counters().delivered, before + 1);
 }
 
 TEST_F(Trio, a_crash_is_noticed_and_not_before_it_is_confirmed) {
@@ -376,11 +376,11 @@ TEST(Overlay, a_new_address_of_a_known_member_must_prove_itself) {
         }
     }
     ASSERT_FALSE(held.empty());
-    const auto before = wire.at(1).node().events().counters().delivered;
+    const auto before = wire.at(1).node().bus().events().counters().delivered;
     const auto answers = wire.inject(Endpoint::v4(192, 0, 2, 66, 1), address_of(1), held.front());
     ASSERT_EQ(answers.size(), 1U);
     EXPECT_LE(answers[0].bytes.size(), held.front().size());
-    EXPECT_EQ(wire.at(1).node().events().counters().delivered, before);
+    EXPECT_EQ(wire.at(1).node().bus().events().counters().delivered, before);
 }
 
 TEST(PeerCache, has_the_first_peer_at_once) {

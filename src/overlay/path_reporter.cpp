@@ -22,7 +22,8 @@ std::vector<MemberId> translated_members(const Overlay& overlay) {
 
 std::optional<service::PathReport> PathReporter::look(Instant now, const Overlay& overlay) {
     const protocol::PathWatch& watch = overlay.node().path_watch();
-    const std::optional<Instant> last_answer = overlay.node().last_answer_if_overdue(now);
+    const std::optional<Instant> last_answer =
+        overlay.node().connectivity().last_answer_if_overdue(now);
     bool has_changed = version_ != watch.version() || is_unanswered_ != last_answer.has_value();
     if (now >= visit_at_) {
         visit_at_ = now + std::chrono::seconds(1);

@@ -153,7 +153,7 @@ control::LogItem::State service_news(const Overlay& overlay, Instant now, const 
 std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant now) {
     constexpr const char* kSetClock = "set the wrong clock, and keep it right with a time server";
     const protocol::Node& node = overlay.node();
-    const protocol::Clocks& clocks = node.clocks();
+    const protocol::Clocks& clocks = node.clock().clocks();
     std::vector<control::Condition> found;
     const auto add = [&](control::ConditionKind kind, std::string text, const char* cure) {
         found.push_back({kind, {overlay.settings().name}, std::move(text), cure});

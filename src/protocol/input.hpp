@@ -9,9 +9,11 @@ namespace grapevine::protocol {
 template <typename Machine, typename Owner>
 class [[nodiscard]] Input {
 public:
-    Input(Machine& machine, Owner& owner, Instant now)
-        : machine_(machine), owner_(owner), now_(now) {}
-    ~Input() { owner_.finish(now_); }
+    using Finish = void (Owner::*)(Instant);
+
+    Input(Machine& machine, Owner& owner, Instant now, Finish finish = &Owner::finish)
+        : machine_(machine), owner_(owner), now_(now), finish_(finish) {}
+    ~Input() { (owner_.*finish_)(now_); }
     Input(const Input&) = delete;
     Input& operator=(const Input&) = delete;
 
@@ -21,6 +23,7 @@ private:
     Machine& machine_;
     Owner& owner_;
     Instant now_;
+    Finish finish_;
 };
 
 }  // namespace grapevine::protocol

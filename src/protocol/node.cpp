@@ -7,12 +7,12 @@
 
 #include "base/checksum.hpp"
 #include "base/error.hpp"
+#include "base/event_batch.hpp"
 #include "base/mutant.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/detection/ring_sequence.hpp"
 #include "protocol/random_times.hpp"
 #include "protocol/records/reserved_keys.hpp"
-#include "wire/native/extensions.hpp"
 
 namespace grapevine::protocol {
 namespace {
@@ -115,20 +115,8 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       records_(self.member, std::move(own), config),
       rumors_(
           config, zones_, [this](const RumorKey& key) { return render(key); }, random_.next()),
-      events_(self.member, epoch, config, zones_.event_peers(), random_.next()),
-      own_streams_(self.member),
-      channels_(self.member, epoch, config, std::move(subscriber_topics),
-                *records_.find(self.member), mix64(~seed),
-                [this](const EventKey& event) {
-                    if (event.stream.channel == 0) return events_.has_told(event);
-                    return channels_.has_told(event);
-                }),
-      feed_client_(config,
-                   [this](const wire::StreamId& stream) {
-                       const Events* const bus = find_bus(stream.channel);
-                       return bus != nullptr && bus->is_behind(stream);
-                   }),
-      feed_server_(config, [this](std::uint32_t channel) { return find_bus(channel); }),
+      bus_(membership_, zones_.event_peers(), records_, packer_, epoch, config,
+           std::move(subscriber_topics), random_.next(), mix64(~seed)),
       state_(
           self.member, config.sync_interval, config.tombstone_life,
           state_hash ? std::move(state_hash) : SharedMap::Hash(plain_hash),
@@ -136,33 +124,18 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       state_events_(self.member, epoch, for_state_stream(config), zones_.event_peers(),
                     mix64(~seed + 2), Events::Replay::none, wire::kStateChannel),
       gather_(self.member, random_.next()),
-      clocks_(self.member, clock_members(mix64(seed + 2))),
+      clock_(membership_, zones_, gather_, state_, mix64(seed + 2)),
       notices_(std::move(judge)),
       aggregates_(
           self.member, membership_, config.rumor_interval,
           [this](std::string_view key) { return own_number(key); }, mix64(seed + 1)),
       born_as_(self.incarnation),
-      epoch_(epoch),
       next_reconnect_(Instant{} + config.reconnect_interval) {
-    refresh_entry(self.member);
+    sync_.refresh_entry(self.member);
     place(self);
     seat(Instant{}, *membership_.find(self.member), MemberChange::Kind::joined);
-    events_.ask_elsewhere([this](const EventKey& event) { return channels_.has_told(event); });
-    if (wire::native::serves_feeds(self)) {
-        events_.use_feeds(feed_checks());
-        channels_.use_feeds(feed_checks());
-    }
-    for (Events* events : {&events_, &state_events_})
-        events->ask_presence([this](MemberId member) { return is_peer(member); });
-    settle_zones(Instant{});
-}
-
-std::optional<Instant> Node::last_answer_if_overdue(Instant now) const {
-    constexpr Duration kPatienceMin = std::chrono::seconds(3);
-    const Duration period = std::max({config_.probe_period, config_.ring_period,
-                                      config_.heartbeat_interval, config_.phi_interval});
-    const Duration patience = std::max(kPatienceMin, period + 2 * config_.ping_timeout);
-    return answered_at_ <= now - patience ? std::optional(answered_at_) : std::nullopt;
+    state_events_.ask_presence([this](MemberId member) { return membership_.is_peer(member); });
+    settle_zones(Instant{}, {});
 }
 
 // -- Inputs --
@@ -170,13 +143,12 @@ std::optional<Instant> Node::last_answer_if_overdue(Instant now) const {
 void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
     if (from == membership_.self()) return;
     counters_.sections_received += packet.size();
-    told_by_ = from;
     note_backlog(now);
     note_contact(now, from);
     membership_.heard_from(now, from);
     paths_.heard(now, from);
     zones_.heard(now, from);
-    settle(now);
+    settle(now, {.from = from});
     if (std::ranges::all_of(packet, is_of_user_events)) {
         for (const wire::Section& section : packet) {
             if (Channels::channel_of(section) != 0) {
@@ -184,10 +156,9 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
                 continue;
             }
             // No other machine has to see these one by one.
-            events_.handle(now, from, section);
+            bus_.events().handle(now, from, section);
             settle_spread(now);
         }
-        told_by_ = kNobody;
         return finish_events(now);
     }
     for (int rank = 0; rank < kRanks; ++rank) {
@@ -195,18 +166,17 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
             if (rank_of(section) == rank) handle(now, from, section);
         }
     }
-    told_by_ = kNobody;
     finish(now);
 }
 
 void Node::introduce(Instant now, MemberId peer) {
     if (peer == membership_.self()) return;
-    note_answer(now);
-    tell(peer, membership_.self());
+    connectivity_.answered(now);
+    sync_.tell(peer, membership_.self());
     note_contact(now, peer);
     membership_.heard_from(now, peer);
     settle(now);
-    if (now >= filling_until_) begin_sync(now, peer);
+    if (!sync_.is_filling(now)) sync_.begin(now, peer);
     state_.introduce(moment(now), peer);
     if (zones_.is_inside(peer)) link(now, peer);
     finish(now);
@@ -228,21 +198,19 @@ void Node::advance(Instant now) {
     advance(records_, now);
     advance(rumors_, now);
     follow_own_streams(now);
-    announce_ends(now);
-    advance(events_, now);
-    advance(channels_, now);
-    if (now >= feed_client_.deadline()) advance(feed_client_, now);
-    if (now >= feed_server_.deadline()) advance(feed_server_, now);
-    advance(clocks_, now);
-    use_clocks(now);
+    if (bus_.announce_ends(now)) settle(now);
+    advance(bus_.events(), now);
+    advance(bus_.channels(), now);
+    if (now >= bus_.feed_client().deadline()) advance(bus_.feed_client(), now);
+    if (now >= bus_.feed_server().deadline()) advance(bus_.feed_server(), now);
+    advance(clock_.clocks(), now);
+    clock_.apply(now);
     advance(state_, moment(now));
     if (is_state_told()) advance(state_events_, now);
     advance(gather_, now);
     advance(aggregates_, now);
-    record_requests_.expire(now);
-    if (now >= catch_up_) {
-        catch_up_ = kNever;
-        for (const MemberId peer : zones_.pick(random_, 1)) begin_sync(now, peer);
+    if (sync_.advance(now)) {
+        for (const MemberId peer : zones_.pick(random_, 1)) sync_.begin(now, peer);
     }
     if (now >= next_reconnect_) {
         next_reconnect_ = now + jittered(random_, config_.reconnect_interval);
@@ -250,7 +218,7 @@ void Node::advance(Instant now) {
         if (dead) outbox_.push(Reach{*dead});
         // If we are alone because we receive nothing, only our pings show others that we can send.
         std::size_t pings_left = dead ? kPingsWhileAlone : 0;
-        for (const MemberId member : unreached_) {
+        for (const MemberId member : connectivity_.unreached()) {
             if (pings_left-- == 0) break;
             ProbeMessage ping = wire::Ping{ring_sequence(kNoRing, 0), {}};
             send_probe(member, ping);
@@ -291,10 +259,8 @@ Outcome<void> Node::forget(Instant now, MemberId member) {
 }
 
 void Node::hear_record(Instant now, const wire::SharedRecord& record, bool is_repair) {
-    is_repair_ = is_repair;
     membership_.handle_record(now, kNobody, record);
-    settle(now);
-    is_repair_ = false;
+    settle(now, {.from = kNobody, .is_repair = is_repair});
     finish(now);
 }
 
@@ -307,31 +273,34 @@ void Node::expel(Instant now, MemberId member) {
 
 void Node::leave(Instant now, wire::Absence absence) {
     state_.send_batch();
-    events_.push_gathered();
+    bus_.events().push_gathered();
     settle(now);
-    close_stream(now);
+    bus_.leave(now);
     has_left_ = true;
     membership_.leave(now, absence);
     std::vector<MemberId> peers = zones_.pick(random_, kFarewellsMax);
     // The only member of a zone has nobody there who would pass it on.
     if (peers.empty()) peers = membership_.pick(random_, kFarewellsMax);
-    for (const MemberId peer : peers) tell(peer, membership_.self());
+    for (const MemberId peer : peers) sync_.tell(peer, membership_.self());
     finish(now);
 }
 
 Instant Node::deadline() const {
     if (!slow_deadline_) slow_deadline_ = slow_deadline();
-    return std::min({*slow_deadline_, telling_.deadline(), roll_call_.deadline(),
-                     rumors_.deadline(), events_.deadline(), channels_.deadline(),
-                     feed_client_.deadline(), feed_server_.deadline()});
+    return std::min(*slow_deadline_, fast_deadline());
+}
+
+Instant Node::fast_deadline() const {
+    return std::min({telling_.deadline(), connectivity_.deadline(), rumors_.deadline(),
+                     bus_.deadline(), clock_.clocks().deadline()});
 }
 
 Instant Node::slow_deadline() const {
     return std::min({membership_.deadline(), detector_->deadline(), paths_.deadline(),
                      path_watch_.deadline(), zones_.deadline(), records_.deadline(),
                      state_.deadline(), is_state_told() ? state_events_.deadline() : kNever,
-                     gather_.deadline(), clocks_.deadline(), aggregates_.deadline(),
-                     reach_deadline(), catch_up_, next_reconnect_});
+                     gather_.deadline(), aggregates_.deadline(), reach_deadline(), sync_.deadline(),
+                     next_reconnect_});
 }
 
 void Node::check_invariants() const {
@@ -340,39 +309,94 @@ void Node::check_invariants() const {
     paths_.check_invariants();
     zones_.check_invariants();
     records_.check_invariants();
-    events_.check_invariants();
-    channels_.check_invariants();
+    bus_.events().check_invariants();
+    bus_.channels().check_invariants();
     state_events_.check_invariants();
     gather_.check_invariants();
     notices_.check_invariants();
     aggregates_.check_invariants();
-    assert(waiting_.empty());
+    assert(packer_.is_empty());
     assert(!slow_deadline_ || *slow_deadline_ == slow_deadline());
+}
+
+Outcome<EventSequence> Node::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
+                                     PublishOptions options) {
+    wall = date_of_event(wall);
+    auto sequence =
+        bus_.publish(now, wall, std::move(topic), std::move(payload), std::move(options));
+    finish_events(now);
+    return sequence;
+}
+
+Outcome<std::vector<Node::Published>> Node::publish_batch(Instant now, WallTime wall,
+                                                          ByteView batch) {
+    struct Slice {
+        BatchEntry first;
+        ByteView entries;
+        std::uint32_t count = 0;
+        std::uint32_t channel = 0;
+    };
+    std::vector<Slice> parts;
+    for (ByteView rest = batch; !rest.empty();) {
+        const ByteView begin = rest;
+        const BatchEntry entry = pop_entry(rest);
+        const bool is_plain_case = !parts.empty() && entry.topic == parts.back().first.topic &&
+                                   entry.payload.size() <= kEventPayloadBytesMax;
+        if (!is_plain_case) GV_TRY_VOID(Events::check_publish(entry.topic, entry.payload));
+        const std::uint32_t channel =
+            is_plain_case ? parts.back().channel : bus_.channels().channel_of(entry.topic);
+        if (parts.empty() || parts.back().channel != channel ||
+            !fits_run(parts.back().first, parts.back().count, parts.back().entries.size(), entry))
+            parts.push_back({entry, begin.first(0), 0, channel});
+        Slice& part = parts.back();
+        part.entries = {part.entries.data(), rest.data()};
+        ++part.count;
+    }
+    wall = date_of_event(wall);
+    std::vector<Published> published;
+    for (const Slice& part : parts) {
+        if (const auto first =
+                bus_.publish_run(now, wall, part.channel, part.entries, part.count)) {
+            if (published.empty() || published.back().channel != part.channel)
+                published.push_back({first->value(), 0, part.channel});
+            published.back().count += part.count;
+        }
+        settle(now);
+    }
+    finish_events(now);
+    return published;
+}
+
+// Members drop events that are dated before a wipe, even if the clock of that wipe was ahead.
+WallTime Node::date_of_event(WallTime wall) const {
+    return std::max(WallTime{wall.unix_ms + clock_.clocks().correction_ms()},
+                    wall_of(notices_.wiped_before(kEventsPart)));
 }
 
 // -- One section at a time --
 
 void Node::handle(Instant now, MemberId from, const wire::Section& section) {
+    Origin origin{.from = from};
     const std::uint32_t channel = Channels::channel_of(section);
     if (channel == wire::kStateChannel) {
         state_events_.handle(now, from, section);
-        return settle(now);
+        return settle(now, origin);
     }
     if (channel != 0) {
-        channels_.handle(now, from, section);
-        return settle(now);
+        bus_.channels().handle(now, from, section);
+        return settle(now, origin);
     }
     std::visit(
         Overloaded{
             [&]<OneOf<wire::Ping, wire::Heartbeats> T>(const T& probe) {
                 // The detector that gossips heartbeats asks no questions.
-                if constexpr (std::is_same_v<T, wire::Heartbeats>) note_answer(now);
+                if constexpr (std::is_same_v<T, wire::Heartbeats>) connectivity_.answered(now);
                 detector_->handle(now, from, probe);
-                settle(now);
+                settle(now, origin);
                 compare(now, from, probe.summary);
             },
             [&]<OneOf<wire::Ack, wire::Nack> T>(const T& answer) {
-                note_answer(now);
+                connectivity_.answered(now);
                 handle_answer(now, from, answer);
             },
             [&](const wire::PingReq& request) { detector_->handle(now, from, request); },
@@ -380,24 +404,27 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
                 // We would not answer about a member that is gone, and the asker would take our
                 // silence for a fault of its own. Its rumor is easily lost if most are dead.
                 const Member* target = membership_.find(request.target);
-                if (target != nullptr && !target->is_present()) tell(from, request.target);
+                if (target != nullptr && !target->is_present()) sync_.tell(from, request.target);
                 detector_->handle(now, from, request);
             },
             [&](const wire::BurstVerdict& verdict) {
-                note_answer(now);
+                connectivity_.answered(now);
                 // Ignore a verdict of death about another incarnation than the one we know.
                 const Member* target = membership_.find(verdict.target);
                 if (target == nullptr) return;
                 if (!verdict.is_alive && target->incarnation != verdict.incarnation) return;
                 detector_->handle(now, from, verdict);
             },
-            [&](const wire::RumorPush& push) { handle_push(now, from, push); },
+            [&](const wire::RumorPush& push) {
+                origin.is_repair = push.number == wire::kToldOnRequest;
+                handle_push(now, origin, push);
+            },
             [&](const wire::RumorFeedback& feedback) { rumors_.handle_feedback(from, feedback); },
-            [&](const wire::SyncDigest& digest) { handle_digest(now, from, digest); },
-            [&](const wire::SyncEntries& entries) { handle_entries(now, from, entries); },
-            [&](const wire::SyncPull& pull) { handle_pull(from, pull); },
+            [&](const wire::SyncDigest& digest) { sync_.handle_digest(now, from, digest); },
+            [&](const wire::SyncEntries& entries) { sync_.handle_entries(now, from, entries); },
+            [&](const wire::SyncPull& pull) { sync_.handle_pull(from, pull); },
             [&](const wire::StateDelta& delta) {
-                is_repair_ = true;
+                origin.is_repair = true;
                 handle_delta(now, from, delta);
             },
             [&](const wire::Coordinate& place) {
@@ -408,33 +435,33 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
             },
             [&]<OneOf<wire::StateHello, wire::StateRanges, wire::StateWant, wire::StateCells> T>(
                 const T& part) { state_.handle(moment(now), from, part); },
-            [&](const wire::NoticeDigest& digest) { handle_notices(from, digest); },
+            [&](const wire::NoticeDigest& digest) { sync_.handle_notices(from, digest); },
             [&](const wire::AggregateStep& step) { aggregates_.handle(now, from, step); },
             [&]<OneOf<wire::EventFragment, wire::EventFrontier, wire::EventRequest, wire::EventLink,
                       wire::EventPressure, wire::EventFeedback, wire::EventPull>
-                    T>(const T&) { events_.handle(now, from, section); },
+                    T>(const T&) { bus_.events().handle(now, from, section); },
         },
         section);
-    settle(now);
-    is_repair_ = false;
+    settle(now, origin);
 }
 
 void Node::compare(Instant now, MemberId from, const wire::Summary& summary) {
-    if (summary.view != view_fingerprint() && now >= next_sync_) begin_sync(now, from);
-    if (summary.events != events_.summary()) events_.peer_differs(now, from);
+    sync_.compare(now, from, summary.view);
+    if (summary.events != bus_.events().summary()) bus_.events().peer_differs(now, from);
     // Perhaps the last writes were lost: sooner and cheaper than a comparison of the whole map.
     if (summary.state != state_.summary()) state_events_.offer_newest(now, from);
     state_.compare(moment(now), from, summary.state);
 }
 
-void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) {
+void Node::handle_push(Instant now, Origin origin, const wire::RumorPush& push) {
+    const MemberId from = origin.from;
     std::uint64_t known = 0;
-    is_repair_ = push.number == wire::kToldOnRequest;
     for (std::size_t index = 0; index < push.items.size(); ++index) {
         const bool is_news = std::visit(
             Overloaded{
                 [&](const wire::SharedRecord& record) {
-                    if (record_gate_ && !record_gate_(now, from, record, is_repair_)) return false;
+                    if (record_gate_ && !record_gate_(now, from, record, origin.is_repair))
+                        return false;
                     const bool is_new = membership_.handle_record(now, from, record);
                     follow_own_record(*record);
                     return is_new;
@@ -461,7 +488,7 @@ void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) 
             },
             push.items[index]);
         if (!is_news) known |= std::uint64_t{1} << index;
-        settle(now);
+        settle(now, origin);
     }
     if (push.number == wire::kToldDirectly || push.number == wire::kToldOnRequest) return;
     rumors_.handle_push(from, push, known);
@@ -477,8 +504,8 @@ bool Node::handle_delta(Instant now, MemberId from, const wire::StateDelta& delt
     const Record* held = records_.find(delta.member);
     const Version version = held != nullptr ? held->version : Version{};
     if (!is_news && version < delta.from) {
-        post(from, wire::SyncPull{{{delta.member, false, version,
-                                    held != nullptr ? held->collected : Version{}}}});
+        packer_.add(from, wire::SyncPull{{{delta.member, false, version,
+                                           held != nullptr ? held->collected : Version{}}}});
     }
     return is_news;
 }

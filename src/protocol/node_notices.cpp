@@ -14,7 +14,6 @@ void Node::restore_notices(const std::vector<wire::Notice>& notices) {
     notices_.restore(notices);
     for (const WipeOrder& order : notices_.wipes()) obey_wipe(Instant{}, order);
     settle(Instant{});
-    slow_deadline_.reset();
 }
 
 void Node::set_reserved(Instant now, std::string_view key, std::string_view value) {
@@ -30,10 +29,7 @@ void Node::configure(Instant now, const ProtocolConfig& config) {
     config_ = config;
     zones_.configure(config_);
     path_watch_.configure(config_);
-    events_.configure(now, config_);
-    channels_.configure(now, config_);
-    feed_client_.configure(config_);
-    feed_server_.configure(config_);
+    bus_.configure(now, config_);
     apply_slowdown(now);
     finish(now);
 }
@@ -43,9 +39,10 @@ void Node::obey_wipe(Instant now, const WipeOrder& order) {
     if (order.part == kRecordsPart) {
         // Without civil time we do not know which keys are newer than the wipe, so none is kept.
         Instant since = kNever;
-        if (wall_zero_us_ != 0) {
-            const std::int64_t own_ms = wall_of(order.before).unix_ms - clocks_.correction_ms();
-            since = Instant{} + std::chrono::microseconds(own_ms * 1000 - wall_zero_us_);
+        if (clock_.zero_us() != 0) {
+            const std::int64_t own_ms =
+                wall_of(order.before).unix_ms - clock_.clocks().correction_ms();
+            since = Instant{} + std::chrono::microseconds(own_ms * 1000 - clock_.zero_us());
         }
         records_.wipe(order.epoch, since);
     }
@@ -55,33 +52,24 @@ void Node::obey_wipe(Instant now, const WipeOrder& order) {
         state_.wipe(moment(now), std::string_view(order.part).substr(head), order.before);
     }
     if (order.part == kEventsPart) {
-        events_.wipe(wall_of(order.before));
-        channels_.wipe(wall_of(order.before));
+        bus_.events().wipe(wall_of(order.before));
+        bus_.channels().wipe(wall_of(order.before));
     }
 }
 
-bool Node::settle_notices(Instant now) {
+bool Node::settle_notices(Instant now, Origin origin) {
     return drain(notices_, Overloaded{
                                [&](Notices::Persist& persist) { outbox_.push(std::move(persist)); },
                                [&](Notices::Taken& taken) {
                                    const MemberId slot(Notices::slot_of(*taken.notice));
-                                   if (is_worth_telling())
-                                       rumors_.add(now, {RumorKey::Kind::notice, slot}, told_by_);
+                                   if (is_worth_telling(origin))
+                                       rumors_.add(now, {RumorKey::Kind::notice, slot},
+                                                   origin.from);
                                    if (const auto wipe = wipe_of(*taken.notice))
                                        obey_wipe(now, *wipe);
                                    outbox_.push(std::move(taken));
                                },
                            });
-}
-
-void Node::handle_notices(MemberId from, const wire::NoticeDigest& digest) {
-    Notices::Difference difference = notices_.compare(digest);
-    for (wire::SharedNotice& notice : difference.lacking) {
-        waiting_for(from).repairs.emplace_back(std::move(notice));
-    }
-    if (difference.is_behind && !digest.is_reply) {
-        post(from, notices_.digest(true));
-    }
 }
 
 }  // namespace grapevine::protocol

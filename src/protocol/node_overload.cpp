@@ -34,6 +34,7 @@ void Node::apply_slowdown(Instant now) {
     rumors_.configure(slow);
     state_.use_interval(slow.sync_interval);
     state_.use_slowdown(slowdown_);
+    sync_.use_slowdown(slowdown_);
     state_events_.configure(now, for_state_stream(slow));
 }
 

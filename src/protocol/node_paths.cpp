@@ -1,3 +1,4 @@
+
 #include <algorithm>
 
 #include "base/overloaded.hpp"
@@ -18,8 +19,7 @@ constexpr Duration kNearInterval = std::chrono::seconds(10);
 // -- Distance and reachability of other members --
 
 void Node::note_lateness(Instant now) {
-    slow_deadline_.reset();
-    const Instant due = deadline();
+    const Instant due = std::min(slow_deadline(), fast_deadline());
     if (due != Instant{} && due < now - kSampleLatenessMax) late_at_ = now;
 }
 
@@ -90,17 +90,6 @@ void Node::follow_paths(Instant now, const MemberChange& change) {
         case MemberChange::Kind::suspected:
         case MemberChange::Kind::cleared:
             break;
-    }
-}
-
-void Node::add_coordinate(Instant now, Waiting& waiting) {
-    const bool has_ack = std::ranges::any_of(waiting.probes, [](const wire::Section& section) {
-        return std::holds_alternative<wire::Ack>(section);
-    });
-    if (!has_ack) return;
-    // Before the ack, so that the peer has the coordinate when it handles the ack.
-    if (const auto place = coordinates_.to_tell(now, waiting.to)) {
-        waiting.probes.insert(waiting.probes.begin(), *place);
     }
 }
 

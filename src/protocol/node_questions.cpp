@@ -1,6 +1,9 @@
-// Questions to other members, and theirs to us. See node.hpp and query/gather.hpp.
+// Questions to other members, theirs to us, and estimates. See query/gather.hpp.
+
+#include <cmath>
 
 #include "base/overloaded.hpp"
+#include "base/text.hpp"
 #include "protocol/node.hpp"
 #include "protocol/traces/trace_bodies.hpp"
 
@@ -14,7 +17,7 @@ Outcome<std::uint64_t> Node::ask(Instant now, const std::vector<MemberId>& targe
         // Nothing can be sent to members that are gone, so they are reported as silent without a
         // wait for an answer.
         for (const MemberId member : targets) {
-            if (member != membership_.self() && !is_peer(member)) {
+            if (member != membership_.self() && !membership_.is_peer(member)) {
                 gather_.peer_left(now, member);
             }
         }
@@ -30,18 +33,13 @@ bool Node::settle_questions(Instant now) {
                      [&](Gather::Asked& asked) { answer(now, asked); },
                      [&](Gather::Answered& answered) { outbox_.push(std::move(answered)); },
                      [&](Gather::Gathered& gathered) {
-                         if (take_fetched(now, gathered) || take_clocks(now, gathered)) return;
+                         if (take_fetched(now, gathered) || clock_.handle(now, gathered)) return;
                          learn_from(now, gathered);
                          outbox_.push(std::move(gathered));
                      },
                  });
     is_busy |= pay_reach_debts(now);
     return is_busy;
-}
-
-bool Node::is_peer(MemberId id) const {
-    const Member* member = membership_.find(id);
-    return member != nullptr && id != membership_.self() && member->is_present();
 }
 
 /// Does not answer unknown kinds of questions, or questions that cannot be decoded.
@@ -54,7 +52,8 @@ void Node::answer(Instant now, Gather::Asked& asked) {
             gather_.answer(now, asked.from, asked.number, state_.answer_fetch(asked.body));
             break;
         case QuestionKind::trace:
-            hear_clock(now, asked);
+            // In an overload, a question can have waited so long that its clock seems to be behind.
+            if (slowdown_ == 1) clock_.hear(now, asked);
             if (auto body = answer_trace(now, asked.body)) {
                 gather_.answer(now, asked.from, asked.number, std::move(*body));
             }
@@ -74,9 +73,9 @@ std::optional<Bytes> Node::answer_trace(Instant now, ByteView question) const {
         return std::chrono::duration_cast<std::chrono::microseconds>(duration).count();
     };
     TraceAnswer answer;
-    if (wall_zero_us_ != 0) answer.wall_us = wall_zero_us_ + microseconds(now.time_since_epoch());
-    const std::uint32_t channel = event->stream.channel;
-    const Events* bus = channel == 0 ? &events_ : channels_.find(channel);
+    if (clock_.zero_us() != 0)
+        answer.wall_us = clock_.zero_us() + microseconds(now.time_since_epoch());
+    const Events* bus = bus_.find(event->stream.channel);
     if (bus == nullptr) return encode_trace_answer(answer);
     answer.has_event = bus->retains(*event);
     if (const TraceNote* note = bus->traces().find(now, *event)) {
@@ -86,6 +85,21 @@ std::optional<Bytes> Node::answer_trace(Instant now, ByteView question) const {
                               static_cast<std::uint64_t>(microseconds(now - note->learned_at))};
     }
     return encode_trace_answer(answer);
+}
+
+bool Node::settle_aggregates() {
+    return drain(aggregates_,
+                 Overloaded{
+                     [&](Aggregates::Send& send) { post_to_peer(send.to, std::move(send.step)); },
+                     [&](const Aggregates::Estimate& told) { outbox_.push(told); },
+                 });
+}
+
+/// The value of this key in our own record, if it is only a number.
+std::optional<double> Node::own_number(std::string_view key) const {
+    const std::string* text = records_.value(membership_.self(), key);
+    const auto number = text == nullptr ? std::nullopt : parse_number<double>(*text);
+    return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
 }  // namespace grapevine::protocol

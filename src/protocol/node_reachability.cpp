@@ -22,7 +22,7 @@ void Node::asked_reachability(Instant now, const Gather::Asked& asked) {
     ReachDebt debt{asked.from, asked.number, question->subject, {}, now};
     if (question->subject == kNobody && reach_debts_.size() < kReachWaitingMax) {
         for (const MemberId member : membership_.ids()) {
-            if (!is_peer(member) || debt.examined.size() >= kReachFreshMax) continue;
+            if (!membership_.is_peer(member) || debt.examined.size() >= kReachFreshMax) continue;
             paths_.examine(now, member, question->age_max);
             if (paths_.is_examining(member)) debt.examined.push_back(member);
         }
@@ -61,7 +61,7 @@ ReachAnswer Node::reach_answer(Instant now, MemberId subject) const {
     answer.place = coordinates_.own();
     std::vector<ReachAnswer::Row> fine;
     for (const MemberId member : membership_.ids()) {
-        if (!is_peer(member) || (subject != kNobody && member != subject)) continue;
+        if (!membership_.is_peer(member) || (subject != kNobody && member != subject)) continue;
         const Paths::Known known = paths_.of(now, member);
         ReachAnswer::Row row{member, known.latest, {}, {}};
         if (known.latest != Path::unknown) {
@@ -90,7 +90,7 @@ void Node::learn_from(Instant now, const Gather::Gathered& gathered) {
     // that we have never contacted.
     for (const Gather::Answer& told : gathered.answers) {
         const auto answer = decode_reach_answer(told.body);
-        if (!answer || !is_peer(told.member)) continue;
+        if (!answer || !membership_.is_peer(told.member)) continue;
         coordinates_.heard(now, told.member, answer->place);
     }
 }

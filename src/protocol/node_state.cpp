@@ -31,21 +31,19 @@ void Node::restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& 
     state_.restore(meta);
     for (const std::string& id : damaged_ids) state_.restore_damaged(id);
     for (const Bytes& cell : cells) state_.restore(cell);
-    slow_deadline_.reset();
 }
 
 void Node::restore_cell(const Bytes& cell) {
     state_.restore(cell);
-    slow_deadline_.reset();
 }
 
 void Node::link(Instant now, MemberId member) {
-    events_.peer_joined(now, member);
+    bus_.events().peer_joined(now, member);
     state_events_.peer_joined(now, member);
 }
 
 void Node::unlink(Instant now, MemberId member) {
-    events_.peer_left(now, member);
+    bus_.events().peer_left(now, member);
     state_events_.peer_left(now, member);
     state_.peer_left(member);
 }
@@ -64,13 +62,13 @@ bool Node::settle_state(Instant now) {
                     },
                     [&](SharedMap::Fetch& fetch) { fetch_state(now, fetch); },
                     [&](SharedMap::DatedAhead& ahead) {
-                        if (wall_zero_us_ != 0) clocks_.doubt(now, ahead.from);
+                        if (clock_.zero_us() != 0) clock_.clocks().doubt(now, ahead.from);
                     },
                     [&](auto& other) { outbox_.push(std::move(other)); },
                 });
     is_busy |= drain(state_events_,
                      Overloaded{
-                         [&](Events::Send& send) { post(send.to, std::move(send.section)); },
+                         [&](Events::Send& send) { packer_.add(send.to, std::move(send.section)); },
                          [&](Events::Deliver& told) {
                              state_.take_spread(moment(now), told.run->stream.publisher,
                                                 told.run->entries.front().payload);
@@ -90,7 +88,7 @@ void Node::fetch_state(Instant now, const SharedMap::Fetch& fetch) {
         return;
     }
     fetches_.insert(*number);
-    if (!is_peer(fetch.from)) gather_.peer_left(now, fetch.from);
+    if (!membership_.is_peer(fetch.from)) gather_.peer_left(now, fetch.from);
 }
 
 /// Whether this was one of our questions for a cell.

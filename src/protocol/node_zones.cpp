@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include "base/overloaded.hpp"
+#include "protocol/detection/ring_sequence.hpp"
+#include "protocol/limits.hpp"
 #include "protocol/node.hpp"
 
 namespace grapevine::protocol {
@@ -14,6 +16,10 @@ std::string_view label_of(const wire::MemberRecord& record, std::string_view key
     const auto label = std::ranges::find(record.labels, key, &wire::Label::key);
     return label == record.labels.end() ? std::string_view() : std::string_view(label->value);
 }
+
+/// Members of our zone that are pinged in one round, and members of any zone.
+constexpr std::size_t kRollCallInside = 8;
+constexpr std::size_t kRollCallAnywhere = 4;
 
 }  // namespace
 
@@ -31,7 +37,7 @@ void Node::seat(Instant now, const Member& member, MemberChange::Kind kind) {
                  standing);
 }
 
-bool Node::settle_zones(Instant now) {
+bool Node::settle_zones(Instant now, Origin origin) {
     return drain(zones_, Overloaded{
                              [&](const Zones::Inside& change) {
                                  if (!change.is_inside) return detector_->remove(change.member);
@@ -47,15 +53,15 @@ bool Node::settle_zones(Instant now) {
                                  paths_.answered(now, sample.member);
                                  measured(now, sample.member, sample.round_trip);
                              },
-                             [&](const Zones::AskForVote& ask) { tell(ask.to, ask.member); },
+                             [&](const Zones::AskForVote& ask) { sync_.tell(ask.to, ask.member); },
                              [&](const Zones::Unanswered& unanswered) {
                                  vote_outside(now, unanswered.member);
-                                 settle_membership(now);
+                                 settle_membership(now, origin);
                              },
                              [&](const Zones::Silent& silent) {
                                  for (const MemberId member : silent.members) {
                                      membership_.missed(now, member);
-                                     settle_membership(now);
+                                     settle_membership(now, origin);
                                  }
                              },
                          });
@@ -79,7 +85,7 @@ void Node::vote_outside(Instant now, MemberId member) {
     } else {
         membership_.missed(now, member);
     }
-    for (const wire::Vote& vote : votes) tell(vote.voter, member);
+    for (const wire::Vote& vote : votes) sync_.tell(vote.voter, member);
 }
 
 /// The detector watches our zone. For a member of another zone, a representative knows whether
@@ -97,8 +103,8 @@ bool Node::confirm_outside(Instant now, MemberId member) {
 
 /// Only representatives report a suspicion to another zone, which informs the suspect. We always
 /// answer the member whose message we handle.
-bool Node::may_tell(MemberId to) const {
-    if (!zones_.is_on() || zones_.is_inside(to) || to == told_by_) return true;
+bool Node::may_tell(MemberId to, Origin origin) const {
+    if (!zones_.is_on() || zones_.is_inside(to) || to == origin.from) return true;
     return zones_.is_representative(membership_.self()) && zones_.is_representative(to);
 }
 
@@ -121,17 +127,17 @@ void Node::pass_on(MemberId from, const wire::Accusation& accusation) {
     const Member* accused = membership_.find(accusation.member);
     if (accused == nullptr || !zones_.is_inside(accusation.member)) return;
     if (accused->incarnation > accusation.incarnation) {
-        tell(from, accusation.member);
+        sync_.tell(from, accusation.member);
         return;
     }
     ++counters_.accusations_passed_on;
-    waiting_for(accusation.member).items.emplace_back(accusation);
+    packer_.add_news(accusation.member, accusation);
 }
 
 /// News from anti-entropy is old, so we do not spread it. But if it comes from another zone, we are
 /// the first in our zone to receive it, and spread it.
-bool Node::is_worth_telling() const {
-    return !is_repair_ || (told_by_ != kNobody && !zones_.is_inside(told_by_));
+bool Node::is_worth_telling(Origin origin) const {
+    return !origin.is_repair || (origin.from != kNobody && !zones_.is_inside(origin.from));
 }
 
 /// Only representatives try to reach dead members of other zones again.
@@ -145,6 +151,34 @@ std::optional<MemberId> Node::pick_lost() {
         if (is_ours || zones_.is_representative(membership_.self())) return dead;
     }
     return std::nullopt;
+}
+
+void Node::advance_roll_call(Instant now) {
+    const RollCall::Step step = connectivity_.roll_call().advance(now, config_);
+    if (step == RollCall::Step::wait || has_left_) return;
+    if (step == RollCall::Step::ping) {
+        std::vector<MemberId> members = zones_.pick(random_, kRollCallInside);
+        if (zones_.is_on()) {
+            for (const MemberId member : membership_.pick(random_, kRollCallAnywhere))
+                members.push_back(member);
+        }
+        for (const MemberId member : members) {
+            ProbeMessage ping = wire::Ping{ring_sequence(kNoRing, 0), {}};
+            send_probe(member, ping);
+        }
+    } else if (step == RollCall::Step::alone && membership_.peer_count() <= kRollCallMembersMax) {
+        connectivity_.alone(membership_.declare_all_dead(now));
+    } else if (step == RollCall::Step::zone_silent && zones_.peer_count() <= kRollCallMembersMax) {
+        // This makes us a representative, and the other zones add their votes.
+        for (const MemberId member : zones_.pick(random_, zones_.peer_count()))
+            membership_.missed(now, member);
+    }
+    settle(now);
+}
+
+void Node::note_contact(Instant now, MemberId from) {
+    if (!connectivity_.heard(now, zones_.is_inside(from))) return;
+    for (const MemberId member : connectivity_.unreached()) sync_.tell(member, member);
 }
 
 }  // namespace grapevine::protocol

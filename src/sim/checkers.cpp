@@ -390,9 +390,9 @@ void Checkers::check_bounds(HostIndex host) {
     require(overlay.session_count() <=
                 overlay::Sessions::kLivesMax * (member_count + overlay::Sessions::kStrangersMax),
             "sessions", overlay.session_count());
-    require(node.events().retained_bytes() <=
+    require(node.bus().events().retained_bytes() <=
                 world_.config().protocol.retention_bytes + kEventPayloadBytesMax,
-            "bytes of retained events", node.events().retained_bytes());
+            "bytes of retained events", node.bus().events().retained_bytes());
     require(node.detector().local_health() <= world_.config().protocol.local_health_max,
             "points of local health", node.detector().local_health());
 }

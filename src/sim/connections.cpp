@@ -60,7 +60,7 @@ void Connections::shake_hands(const Shared& connection, Moment timeout) {
         if (!is_held(connection, side)) continue;
         const End& end = connection->ends.at(side);
         world_.command(end.host, "link_opened", [&end](overlay::Overlay& overlay, Instant now) {
-            overlay.node(now)->connection_opened(now, end.connection);
+            overlay.node(now)->bus(now)->connection_opened(now, end.connection);
             return true;
         });
     }
@@ -143,7 +143,7 @@ void Connections::arrive(const Shared& connection, std::size_t side) {
 void Connections::report_end(const End& end) {
     ends_.erase({end.host, end.connection});
     world_.command(end.host, "link_closed", [&end](overlay::Overlay& overlay, Instant now) {
-        overlay.node(now)->connection_closed(now, end.connection);
+        overlay.node(now)->bus(now)->connection_closed(now, end.connection);
         return true;
     });
 }

@@ -305,7 +305,7 @@ void KeeperDriver::tell_surroundings() {
     const overlay::Settings& settings = overlay.settings();
     const Instant clock = world_.clock(host_);
     keeper::Surroundings found{settings.member_name, settings.protocol.zone_label, computer_.policy,
-                               overlay.node().clocks().correction_ms()};
+                               overlay.node().clock().clocks().correction_ms()};
     if (auto present = overlay_watch_.look(clock, overlay, Network::endpoint_of(host_)))
         overlay_conditions_ = *std::move(present);
     found.conditions = overlay_conditions_;

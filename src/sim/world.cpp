@@ -75,7 +75,7 @@ void World::set_wall_error(HostIndex index, Duration error) {
     Host& host = hosts_[index];
     host.wall_error = error;
     if (!host.overlay) return;
-    host.overlay->node(clock(index))->set_wall(clock(index), wall(index).unix_ms * 1000);
+    host.overlay->node(clock(index))->clock().set(clock(index), wall(index).unix_ms * 1000);
     drain(index);
 }
 
@@ -193,7 +193,7 @@ void World::start(HostIndex index, Identity identity) {
         std::make_unique<overlay::Overlay>(settings_for(index), std::move(start), records_);
     host.member = membership(index).self();
     host.born_as = membership(index).self_record()->incarnation;
-    host.epoch = host.overlay->node().epoch();
+    host.epoch = host.overlay->node().bus().epoch();
     owners_[host.member] = index;
     statistics_.started(index);
     checkers_.started(index);
@@ -301,7 +301,7 @@ void World::set_interest(HostIndex index, const std::vector<std::string>& patter
     assert(is_up(index));
     trace_.happened(now_, index, "set_interest");
     const Instant now = clock(index);
-    hosts_[index].overlay->node(now)->channels(now)->set_interest(now, patterns);
+    hosts_[index].overlay->node(now)->bus(now)->channels().set_interest(now, patterns);
     drain(index);
 }
 
@@ -553,13 +553,13 @@ bool World::has_converged() const {
 std::string World::why_not_converged() const {
     const std::vector<HostIndex> members = this->members();
     if (members.empty()) return {};
-    const std::uint64_t fingerprint = overlay(members.front()).node().view_fingerprint();
+    const std::uint64_t fingerprint = overlay(members.front()).node().sync().fingerprint();
     for (const HostIndex host : members) {
         if (membership(host).alive_count() != members.size()) {
             return fmt::format("host {} sees {} of {} members", host,
                                membership(host).alive_count(), members.size());
         }
-        if (overlay(host).node().view_fingerprint() != fingerprint) {
+        if (overlay(host).node().sync().fingerprint() != fingerprint) {
             return fmt::format("host {} and host {} hold different views", members.front(), host);
         }
     }

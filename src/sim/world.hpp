@@ -186,13 +186,13 @@ public:
     Outcome<EventSequence> publish(HostIndex host, std::string topic, Bytes payload);
     /// See protocol::Node::publish_batch.
     std::vector<protocol::Node::Published> publish_batch(HostIndex host, ByteView batch);
-    /// See protocol::Node::publish_at; the time of the host.
+    /// See protocol::EventBus::publish_at; the time of the host.
     [[nodiscard]] Instant publish_at(HostIndex host) {
-        return hosts_[host].overlay->node(clock(host))->publish_at(clock(host));
+        return hosts_[host].overlay->node(clock(host))->bus().publish_at(clock(host));
     }
     /// See protocol::Channels::set_interest.
     void set_interest(HostIndex host, const std::vector<std::string>& patterns);
-    void held_up(HostIndex host) { hosts_[host].overlay->node(clock(host))->held_up(); }
+    void held_up(HostIndex host) { hosts_[host].overlay->node(clock(host))->bus().held_up(); }
     Outcome<Version> set_record(HostIndex host, std::string_view key, std::string_view value);
     Outcome<Version> erase_record(HostIndex host, std::string_view key);
     Outcome<void> forget(HostIndex host, MemberId member);
@@ -201,7 +201,7 @@ public:
     /// See overlay::Administration::wipe.
     Outcome<protocol::WipeOrder> wipe(HostIndex host, const std::string& part,
                                       const crypto::Identity& signer);
-    /// See overlay::Administration::propose_settings and take_settings_back; the salt comes from the seed.
+    /// See overlay::Administration; the salt of a roll-out comes from the seed.
     Outcome<std::uint64_t> propose_settings(HostIndex host, overlay::RolloutOrder order,
                                             const crypto::Identity& signer);
     Outcome<void> take_settings_back(HostIndex host);

@@ -195,7 +195,7 @@ Finding trees(std::uint64_t seed) {
         std::pair<std::uint64_t, std::uint64_t> sum;
         for (HostIndex host = 0; host < world.size(); ++host) {
             if (!world.is_up(host)) continue;
-            const auto& counters = world.overlay(host).node().events().counters();
+            const auto& counters = world.overlay(host).node().bus().events().counters();
             sum.first += counters.pushed;
             sum.second += counters.requested;
         }
@@ -209,7 +209,7 @@ Finding trees(std::uint64_t seed) {
     if (!world.is_up(0) || !world.is_up(child)) return failed(world);
     const MemberId publisher = world.member_of(0);
     const wire::StreamId stream{publisher, world.epoch_of(0)};
-    const MemberId parent = world.overlay(child).node().events().spreader().upstream(stream);
+    const MemberId parent = world.overlay(child).node().bus().events().spreader().upstream(stream);
     if (world.host_of(parent) == kNoHost) return "a member without a parent";
     world.cut({world.host_of(parent)}, {child});
     publish(4);

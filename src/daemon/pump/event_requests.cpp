@@ -35,7 +35,7 @@ EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& 
       socket_(socket),
       publishes_(pump.loop,
                  {[this](Instant now) { return publish_at(now); },
-                  [this] { overlay_.node(pump_.loop.now())->held_up(); },
+                  [this] { overlay_.node(pump_.loop.now())->bus().held_up(); },
                   [this](control::Publication wanted) { return publish_now(std::move(wanted)); },
                   [this](Instant now) { return pressure_of(overlay_, now); }}) {}
 
@@ -50,7 +50,7 @@ Outcome<control::PublishReceipt> EventRequests::publish_event(control::Publish w
     protocol::PublishOptions options;
     options.is_traced = wanted.is_traced;
     for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));
-    const std::uint32_t channel = overlay_.node().channels().channel_of(wanted.topic);
+    const std::uint32_t channel = overlay_.node().bus().channels().channel_of(wanted.topic);
     const Instant now = pump_.loop.now();
     const bool is_burst = now < published_at_ + kBurstGap && channel == 0 &&
                           wanted.payload.size() <= kFragmentBytesMax / 2;
@@ -66,8 +66,8 @@ Outcome<control::PublishReceipt> EventRequests::publish_event(control::Publish w
     published_at_ = pump_.loop.now();
     if (!event) return std::unexpected(event.error());
     const auto& membership = overlay_.node().membership();
-    return control::PublishReceipt{id_text(membership.self()), overlay_.node().epoch().value(),
-                                   event->value(), channel};
+    return control::PublishReceipt{id_text(membership.self()),
+                                   overlay_.node().bus().epoch().value(), event->value(), channel};
 }
 
 Outcome<control::PublishReceipt> EventRequests::publish_batch(ByteView batch) {
@@ -75,7 +75,7 @@ Outcome<control::PublishReceipt> EventRequests::publish_batch(ByteView batch) {
     const auto runs = overlay_.node(now)->publish_batch(now, runtime::wall_now(), batch);
     if (!runs) return std::unexpected(runs.error());
     control::PublishReceipt receipt{id_text(overlay_.node().membership().self()),
-                                    overlay_.node().epoch().value()};
+                                    overlay_.node().bus().epoch().value()};
     for (const auto& run : *runs) receipt.runs.push_back({run.first, run.count, run.channel});
     if (opens_stream(receipt)) {
         pump_.drain_change();
@@ -103,7 +103,7 @@ void EventRequests::tell_interest() {
     if (patterns == told_interest_) return;
     told_interest_ = std::move(patterns);
     const Instant now = pump_.loop.now();
-    overlay_.node(now)->channels(now)->set_interest(now, told_interest_);
+    overlay_.node(now)->bus(now)->channels().set_interest(now, told_interest_);
     pump_.drain();
 }
 
@@ -138,7 +138,7 @@ void EventRequests::reuse(std::vector<control::LogItem>& news) {
 
 void EventRequests::publish(control::Publication wanted,
                             control::Reply<control::PublishReceipt> reply) {
-    if (overlay_.node().is_stream_open())
+    if (overlay_.node().bus().is_stream_open())
         return publishes_.publish(std::move(wanted), std::move(reply));
     publishes_.publish(std::move(wanted),
                        [this, reply = std::move(reply)](PublishQueue::Receipt receipt) {
@@ -165,7 +165,7 @@ Instant EventRequests::publish_at(Instant now) {
     constexpr Duration kSendPause = std::chrono::milliseconds(2);
     if (socket_.waiting() + overlay_.bulk_waiting() > 2 * kBulkDatagramsMax)
         return now + kSendPause;
-    return overlay_.node(now)->publish_at(now);
+    return overlay_.node(now)->bus().publish_at(now);
 }
 
 bool EventRequests::is_refill(const protocol::Event& event) {
@@ -181,7 +181,7 @@ bool EventRequests::is_refill(const protocol::Event& event) {
 void EventRequests::publish_for_client(overlay::EventOrigin origin, Bytes payload) {
     const Instant now = pump_.loop.now();
     std::string topic = overlay::topic_of_type(*origin.type);
-    const std::uint32_t channel = overlay_.node().channels().channel_of(topic);
+    const std::uint32_t channel = overlay_.node().bus().channels().channel_of(topic);
     const auto sequence =
         overlay_.node(now)->publish(now, runtime::wall_now(), std::move(topic), std::move(payload));
     if (sequence) {
@@ -201,7 +201,7 @@ void EventRequests::tell_clients(const protocol::Event& event) {
         return;
     }
     // Others may return what we published before a restart.
-    if (event.stream.epoch != overlay_.node().epoch()) return;
+    if (event.stream.epoch != overlay_.node().bus().epoch()) return;
     const auto origin = origins_.extract({event.stream.channel, event.sequence});
     clients_->event(event,
                     origin ? origin.mapped() : overlay::EventOrigin{Source::api, std::nullopt});

@@ -53,7 +53,7 @@ void FeedConnections::start(FeedConnection connection, runtime::PskStream stream
                 .on_end = [this, connection](
                               const Outcome<void>& /*any cause*/) { on_closed(connection); }});
     const Instant now = pump_.loop.now();
-    pump_.overlay.node(now)->connection_opened(now, connection);
+    pump_.overlay.node(now)->bus(now)->connection_opened(now, connection);
     pump_.drain();
 }
 
@@ -138,7 +138,7 @@ void FeedConnections::log(const protocol::FeedOutrun& outrun) {
 void FeedConnections::on_closed(FeedConnection connection) {
     close(connection);
     const Instant now = pump_.loop.now();
-    pump_.overlay.node(now)->connection_closed(now, connection);
+    pump_.overlay.node(now)->bus(now)->connection_closed(now, connection);
     pump_.drain();
 }
 

@@ -173,7 +173,7 @@ void Pump::report_conditions() {
     auto conditions = watch_.look(loop_.now(), *overlay_, bound());
     if (conditions && sinks_.conditions)
         sinks_.conditions(*std::move(conditions),
-                          std::as_const(*overlay_).node().clocks().correction_ms());
+                          std::as_const(*overlay_).node().clock().clocks().correction_ms());
 }
 
 Outcome<control::KeyValue> Pump::set_record(const std::string& key, const std::string& value) {
@@ -229,9 +229,9 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
 void Pump::hand_over(std::function<void()> done) {
     const auto is_handed_over = [this] {
         const Instant now = loop_.now();
-        overlay_->node(now)->hand_over(now);
+        overlay_->node(now)->bus(now)->hand_over(now);
         drain();
-        return overlay_->node().is_handed_over() && !writes_->has_waiting_replies();
+        return overlay_->node().bus().is_handed_over() && !writes_->has_waiting_replies();
     };
     wait_until(is_handed_over, loop_.now() + kHandOverMax, std::move(done));
 }
@@ -251,7 +251,7 @@ void Pump::leave(wire::Absence absence, std::function<void()> done) {
 
 void Pump::close_stream() {
     const Instant now = loop_.now();
-    overlay_->node(now)->close_stream(now);
+    overlay_->node(now)->bus(now)->close_stream(now);
     drain();
 }
 
@@ -570,8 +570,8 @@ control::OverlayView Pump::view() const {
     view.pressure = pressure_of(*overlay_, loop_.now());
     view.counters.emplace_back("publish_limit", view.pressure ? view.pressure->limit : 0);
     view.counters.emplace_back("members_left_behind",
-                               overlay_->node().events().left_behind(loop_.now()) +
-                                   overlay_->node().channels().left_behind(loop_.now()));
+                               overlay_->node().bus().events().left_behind(loop_.now()) +
+                                   overlay_->node().bus().channels().left_behind(loop_.now()));
     view.counters.emplace_back("feed_connections", parts_->feeds.count());
     view.counters.emplace_back("gossip_slowdown", overlay_->node().slowdown());
     view.counters.emplace_back("datagrams_held", writes_->held());

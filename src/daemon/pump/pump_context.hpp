@@ -36,7 +36,7 @@ struct PumpContext {
     }
     /// Passes the civil time at `now` to the overlay.
     void sync_wall_clock(Instant now) const {
-        overlay.node(now)->set_wall(now, runtime::wall_microseconds());
+        overlay.node(now)->clock().set(now, runtime::wall_microseconds());
     }
 };
 

@@ -146,7 +146,7 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
     const auto& wire = overlay.counters();
     const auto& members = node.membership().counters();
     const auto& records = node.records().counters();
-    const protocol::Events::Counters events = node.event_counters();
+    const protocol::Events::Counters events = node.bus().counters();
     const auto& joints = node.counters();
     const overlay::Summaries& summaries = overlay.admin().summaries();
     return {
@@ -229,17 +229,17 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"event_resends_total", events.resent},
         {"event_gaps_total", events.gaps},
         {"events_lost_total", events.lost},
-        {"feeds_received", node.feed_client().feed_count()},
-        {"feeds_served", node.feed_server().feed_count()},
-        {"feed_events_total", node.feed_client().counters().events},
-        {"feed_failures_total", node.feed_client().counters().failures},
+        {"feeds_received", node.bus().feed_client().feed_count()},
+        {"feeds_served", node.bus().feed_server().feed_count()},
+        {"feed_events_total", node.bus().feed_client().counters().events},
+        {"feed_failures_total", node.bus().feed_client().counters().failures},
         {"feed_yields_total", events.feed_yields},
-        {"feed_frames_malformed_total",
-         node.feed_client().counters().malformed + node.feed_server().malformed_count()},
-        {"events_held_total", node.events().causal().counters().held},
-        {"events_causal_unknown_total", node.events().causal().counters().unknown},
-        {"events_held", node.events().causal().waiting_count()},
-        {"trace_notes", node.events().traces().count()},
+        {"feed_frames_malformed_total", node.bus().feed_client().counters().malformed +
+                                            node.bus().feed_server().malformed_count()},
+        {"events_held_total", node.bus().events().causal().counters().held},
+        {"events_causal_unknown_total", node.bus().events().causal().counters().unknown},
+        {"events_held", node.bus().events().causal().waiting_count()},
+        {"trace_notes", node.bus().events().traces().count()},
         {"questions_asked_total", node.gather().counters().asked},
         {"questions_repeated_total", node.gather().counters().repeated},
         {"questions_received_total", node.gather().counters().questions},
@@ -259,9 +259,9 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"pressure_told_total", events.pressure_told},
         {"pressure_heard_total", events.pressure_heard},
         {"pressure_ignored_total", events.pressure_ignored},
-        {"syncs_begun_total", joints.syncs_begun},
-        {"sync_entries_total", joints.sync_entries},
-        {"records_pushed_total", joints.records_pushed},
+        {"syncs_begun_total", node.sync().counters().syncs_begun},
+        {"sync_entries_total", node.sync().counters().sync_entries},
+        {"records_pushed_total", node.sync().counters().records_pushed},
         {"coordinate_samples_total", node.coordinates().samples()},
         {"coordinate_resets_total", node.coordinates().resets()},
         {"coordinates_known", node.coordinates().count()},
@@ -292,17 +292,18 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"local_health", node.detector().local_health()},
         {"sessions", overlay.session_count()},
         {"rumors_hot", node.rumors().hot_count()},
-        {"retained_event_bytes", node.events().retained_bytes() + node.channels().retained_bytes()},
-        {"channels", node.channels().count()},
-        {"channels_left_out", node.channels().left_out()},
+        {"retained_event_bytes",
+         node.bus().events().retained_bytes() + node.bus().channels().retained_bytes()},
+        {"channels", node.bus().channels().count()},
+        {"channels_left_out", node.bus().channels().left_out()},
         {"channel_sections_dropped_total",
-         node.channels().counters().dropped_foreign + events.unwanted},
+         node.bus().channels().counters().dropped_foreign + events.unwanted},
     };
 }
 
 std::optional<control::PressureView> pressure_of(const overlay::Overlay& overlay, Instant now) {
-    auto pressure = overlay.node().events().pressure(now);
-    const auto other = overlay.node().channels().pressure(now);
+    auto pressure = overlay.node().bus().events().pressure(now);
+    const auto other = overlay.node().bus().channels().pressure(now);
     if (other && (!pressure || other->limit < pressure->limit)) pressure = other;
     if (!pressure) return std::nullopt;
     const protocol::Member* member = overlay.node().membership().find(pressure->slowest.slowest);
@@ -336,7 +337,7 @@ control::OverlayView view_of(const overlay::Overlay& overlay) {
     }
     for (const wire::Label& label : settings.labels)
         view.labels.emplace_back(label.key, label.value);
-    view.view_fingerprint = fmt::format("{:016x}", overlay.node().view_fingerprint());
+    view.view_fingerprint = fmt::format("{:016x}", overlay.node().sync().fingerprint());
     view.local_health = overlay.node().detector().local_health();
     view.counters = counters_of(overlay);
     membership.for_each([&](const protocol::Member& member) {

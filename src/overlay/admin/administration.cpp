@@ -105,7 +105,7 @@ void Administration::follow_ring(Instant now) {
     }
     if (rotation_.take_ring_change()) {
         outbox_.push(RingChanged{});
-        node_.close_connections(now);
+        node_.bus(now)->close_connections();
         is_key_state_due_ = true;
     }
     // Otherwise the rotation would end, and our next start would have only the old key.
@@ -131,12 +131,12 @@ Outcome<protocol::WipeOrder> Administration::wipe(Instant now, WallTime wall,
         return refuse(Refusal::Code::invalid, "there is no such part",
                       "name records, events, state or state:PREFIX", "part");
     }
-    if (node_.clocks().is_disputed()) {
+    if (node_.clock().clocks().is_disputed()) {
         return refuse(Refusal::Code::conflict,
                       "the clocks of the members disagree, and a wipe deletes by date",
                       "set them right; 'grapevine info' shows the difference", "part");
     }
-    const Stamp date = protocol::stamp_of({wall.unix_ms + node_.clocks().correction_ms()});
+    const Stamp date = protocol::stamp_of({wall.unix_ms + node_.clock().clocks().correction_ms()});
     // Events have dates in milliseconds, and none of them is dated before the last wipe.
     Stamp earliest =
         protocol::stamp_at(protocol::milliseconds_of(node_.notices().wiped_before(part)) + 1);

@@ -60,7 +60,7 @@ struct RolloutOrder {
 /// a canary, claim to be well. It cannot invent a setting, nor continue without the other
 /// canaries.
 ///
-/// It sends and signs nothing; the overlay does. Limits: one plan, and one entry per canary.
+/// It sends and signs nothing; `Administration` does. Limits: one plan, and one entry per canary.
 class Rollout {
 public:
     static constexpr std::uint32_t kHealthyIntervals = 3;

@@ -55,7 +55,7 @@ namespace grapevine::overlay {
 /// It can open datagrams, so that the member can join; then the notice of the overlay replaces
 /// all its keys.
 ///
-/// It sends and signs nothing; the overlay does. Limits: kKeysMax keys, kRetiredKeysMax
+/// It sends and signs nothing; `Administration` does. Limits: kKeysMax keys, kRetiredKeysMax
 /// fingerprints of old ones.
 class Rotation {
 public:

@@ -214,7 +214,7 @@ void Summaries::build(Instant now, const protocol::Node& node) {
 }
 
 void Summaries::take_census(Instant now, const protocol::Node& node) {
-    const Counted view{node.view_fingerprint(), membership_.peer_count(), now};
+    const Counted view{node.sync().fingerprint(), membership_.peer_count(), now};
     if (counted_ && counted_->fingerprint == view.fingerprint && counted_->peers == view.peers) {
         return;
     }

@@ -14,7 +14,7 @@ constexpr double kOrdinary = 2;
 Vitals vitals_of(const protocol::Node& node) {
     const auto& counters = node.membership().counters();
     return {counters.suspicions, counters.deaths + counters.deaths_heard, counters.refutations,
-            node.event_counters().lost, node.detector().local_health()};
+            node.bus().counters().lost, node.detector().local_health()};
 }
 
 void TrafficMeter::count(Instant now, std::uint64_t total) {

@@ -84,7 +84,7 @@ admission::Messages Gates::sponsor(Instant now, const admission::Claim& claim) {
     const MemberId host = crypto::member_id_of(claim.key);
     admission::Sponsor::Situation situation;
     situation.overlay_ms = time_ms(now);
-    situation.host_ms = situation.overlay_ms - node_.clocks().correction_ms();
+    situation.host_ms = situation.overlay_ms - node_.clock().clocks().correction_ms();
     node_.membership().for_each([&](const protocol::Member& member) {
         situation.is_name_taken |= member.is_present() && member.record->name == claim.name &&
                                    member.record->member != host;

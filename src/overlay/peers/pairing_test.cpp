@@ -56,7 +56,7 @@ protected:
     }
 
     [[nodiscard]] std::uint64_t delivered(int host) {
-        return wire_.at(host).node().events().counters().delivered;
+        return wire_.at(host).node().bus().events().counters().delivered;
     }
 
     Wire wire_;
@@ -118,7 +118,7 @@ TEST_F(Keyed, a_restarted_member_is_believed_at_once_and_by_a_new_key) {
     wire_.add(3, {"10.0.0.1:9471"});
     wire_.run_for(100ms);
     EXPECT_NE(record_of(wire_, 3)->extensions, former);
-    EXPECT_EQ(wire_.at(1).node().view_fingerprint(), wire_.at(3).node().view_fingerprint());
+    EXPECT_EQ(wire_.at(1).node().sync().fingerprint(), wire_.at(3).node().sync().fingerprint());
     EXPECT_EQ(Wire::alive(wire_.at(3)), 3U);
     wire_.run_for(2s);
     for (const Datagram& datagram : idle(wire_)) EXPECT_EQ(kind_of(datagram), DatagramKind::paired);
@@ -138,7 +138,7 @@ TEST_F(Keyed, a_member_restored_from_an_old_copy_is_told_how_far_it_had_come) {
     wire_.run_for(2s);
     EXPECT_GT(record_of(wire_, 3)->incarnation, reached);
     EXPECT_EQ(Wire::alive(wire_.at(1)), 3U);
-    EXPECT_EQ(wire_.at(1).node().view_fingerprint(), wire_.at(3).node().view_fingerprint());
+    EXPECT_EQ(wire_.at(1).node().sync().fingerprint(), wire_.at(3).node().sync().fingerprint());
 }
 
 TEST(Pairing, a_newcomer_that_speaks_to_many_at_once_is_believed_by_all) {
@@ -159,7 +159,7 @@ TEST(Pairing, a_newcomer_that_speaks_to_many_at_once_is_believed_by_all) {
         return overlay.counters().dropped_unpaired;
     };
     const auto heard = [](const Overlay& overlay) {
-        return overlay.node().events().counters().delivered;
+        return overlay.node().bus().events().counters().delivered;
     };
     const auto unpaired_before = sum(unpaired);
     const auto heard_before = sum(heard);

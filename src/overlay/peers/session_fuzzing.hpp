@@ -31,7 +31,7 @@ public:
         wire_.add(1, {});
         wire_.add(2, {"10.0.0.1:9471"});
         for (int host = 1; host <= kHosts; ++host)
-            wire_.at(host).node(wire_.now())->set_wall(wire_.now(), kWall);
+            wire_.at(host).node(wire_.now())->clock().set(wire_.now(), kWall);
         wire_.run_for(std::chrono::milliseconds(100));
     }
 
@@ -118,7 +118,8 @@ private:
     }
     wire::StreamId any_stream() {
         const int host = any_host();
-        return {any_member(), Epoch(near(wire_.at(host).node().epoch().value())), next() % 4U};
+        return {any_member(), Epoch(near(wire_.at(host).node().bus().epoch().value())),
+                next() % 4U};
     }
 
     /// Replaces names and numbers in a random value by ones that are meaningful here.
@@ -303,7 +304,8 @@ private:
         const std::string name(1, static_cast<char>('a' + next() % 3));
         switch (next() % 9) {
             case 0:
-                overlay.node(now)->set_wall(now, kWall + (std::int64_t{next()} - 100) * 10'000'000);
+                overlay.node(now)->clock().set(now,
+                                               kWall + (std::int64_t{next()} - 100) * 10'000'000);
                 return;
             case 1:
                 return (void)overlay.node(now)->state(now)->put(moment, name,
@@ -314,7 +316,7 @@ private:
             case 3:
                 return (void)overlay.node(now)->set_record(now, name, name);
             case 4:
-                overlay.node(now)->channels(now)->set_interest(now, {name, "private.a"});
+                overlay.node(now)->bus(now)->channels().set_interest(now, {name, "private.a"});
                 return;
             case 5:
                 return (void)overlay.node(now)->aggregates(now)->begin(now, {}, {}, "");

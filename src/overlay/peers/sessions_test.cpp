@@ -30,10 +30,10 @@ protected:
 
     /// Whether the first hears within this time what the second publishes now.
     bool is_heard(Duration patience) {
-        const auto before = wire_.at(1).node().events().counters().delivered;
+        const auto before = wire_.at(1).node().bus().events().counters().delivered;
         EXPECT_TRUE(wire_.node(2)->publish(wire_.now(), WallTime{7}, "deploy", Bytes{1}));
         wire_.run_for(patience);
-        return wire_.at(1).node().events().counters().delivered == before + 1;
+        return wire_.at(1).node().bus().events().counters().delivered == before + 1;
     }
 
     [[nodiscard]] std::uint64_t suspicions() {
@@ -70,10 +70,10 @@ TEST_F(Two, a_member_is_written_to_at_home_again_after_another_has_proven_an_add
     ASSERT_TRUE(proof);
     insider.say(1, 501, {}, proof);
     wire_.run_for(1s);
-    const auto before = wire_.at(2).node().events().counters().delivered;
+    const auto before = wire_.at(2).node().bus().events().counters().delivered;
     EXPECT_TRUE(wire_.node(1)->publish(wire_.now(), WallTime{7}, "deploy", Bytes{1}));
     wire_.run_for(50ms);
-    EXPECT_EQ(wire_.at(2).node().events().counters().delivered, before + 1);
+    EXPECT_EQ(wire_.at(2).node().bus().events().counters().delivered, before + 1);
 }
 
 }  // namespace

@@ -60,8 +60,8 @@ protected:
         for (const int other : {1, 2}) {
             EXPECT_EQ(seen_by(other, host).status, wire::Status::alive);
             EXPECT_EQ(seen_by(other, host).record->addresses.front(), address_of(host));
-            EXPECT_EQ(wire_.at(other).node().view_fingerprint(),
-                      wire_.at(host).node().view_fingerprint());
+            EXPECT_EQ(wire_.at(other).node().sync().fingerprint(),
+                      wire_.at(host).node().sync().fingerprint());
         }
         const std::ptrdiff_t before = events_at(2);
         publish(host);
@@ -141,7 +141,7 @@ TEST_F(Copies, twins_that_cannot_reach_each_other_are_parted_through_the_members
     EXPECT_EQ(conditions(kOriginal), Names{"identity_cloned web"});
     expect_whole_with(kOriginal);
     // Otherwise members would not repair its events.
-    EXPECT_GT(wire_.at(kOriginal).node().epoch(), Epoch(1'800'000'000));
+    EXPECT_GT(wire_.at(kOriginal).node().bus().epoch(), Epoch(1'800'000'000));
     const MemberId id = wire_.at(kOriginal).node().membership().self();
     EXPECT_EQ(*wire_.at(2).node().records().value(id, "key"), "original");
 }

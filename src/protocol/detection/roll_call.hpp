@@ -20,7 +20,7 @@ namespace grapevine::protocol {
 /// all unanswered in less than one of a million cases.
 ///
 /// Only the rings use it: the other detectors are chosen for links that fail for seconds. The node
-/// sends the pings and acts on the result (node_roll_call.cpp).
+/// sends the pings and acts on the result (`Node::advance_roll_call`).
 class RollCall {
 public:
     static constexpr int kRounds = 8;

@@ -84,11 +84,11 @@ TEST(RollCall, pings_of_others_count_as_answers_only_while_none_of_ours_is_unans
     node.hear_record(kMissed, testing::record_of(peer, 1), /*is_repair=*/true);
     node.introduce(kMissed, peer);
     node.receive(kMissed + 2s, peer, {wire::Ping{}});
-    EXPECT_FALSE(node.last_answer_if_overdue(kMissed + 4s));
+    EXPECT_FALSE(node.connectivity().last_answer_if_overdue(kMissed + 4s));
     node.advance(kMissed + 4s);
     node.advance(kMissed + 4500ms);
     node.receive(kMissed + 4600ms, peer, {wire::Ping{}});
-    EXPECT_EQ(node.last_answer_if_overdue(kMissed + 5s), kMissed + 2s);
+    EXPECT_EQ(node.connectivity().last_answer_if_overdue(kMissed + 5s), kMissed + 2s);
 }
 
 }  // namespace

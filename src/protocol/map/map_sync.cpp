@@ -18,7 +18,7 @@
 namespace grapevine::protocol {
 namespace {
 
-/// The room for sections in a packet, as Node::kBudget.
+/// The room for sections in a packet, as Packer::kBudget.
 constexpr std::size_t kBudget = kPacketBytesMax - kProofBytesMax;
 /// Requests that can be unanswered at the same time.
 constexpr std::size_t kWindow = 8;

@@ -5,7 +5,7 @@
 #include "base/time.hpp"
 
 // All times that decide whether an instance is offered. Two belong to the protocol: when a daemon
-// counts as dead, and when no member answers this host (protocol::Node::last_answer_if_overdue).
+// counts as dead, and when no member answers this host (protocol::Connectivity).
 // Users set a third, reserve_time. When a new case fails, look for the wrong row in
 // control/choice/rank.cpp or for a missing fact before you add one here.
 namespace grapevine::service {

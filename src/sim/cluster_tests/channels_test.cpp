@@ -29,7 +29,7 @@ constexpr HostIndex kReaders = 6;
 constexpr HostIndex kPublisher = 10;
 
 std::uint64_t fragments_of(const World& world, HostIndex host) {
-    const protocol::Channels& channels = world.overlay(host).node().channels();
+    const protocol::Channels& channels = world.overlay(host).node().bus().channels();
     const auto counters = channels.event_counters();
     return counters.delivered + counters.duplicates + counters.unwanted +
            channels.counters().dropped_foreign;
@@ -60,7 +60,7 @@ TEST(SubscriberTopics, six_of_24_members_get_everything_and_the_others_nothing) 
             EXPECT_EQ(told[host], has_interest ? all : std::vector<std::uint64_t>{}) << host;
             if (has_interest) continue;
             EXPECT_EQ(fragments_of(world, host), 0U) << host;
-            EXPECT_EQ(world.overlay(host).node().channels().retained_bytes(), 0U) << host;
+            EXPECT_EQ(world.overlay(host).node().bus().channels().retained_bytes(), 0U) << host;
         }
         EXPECT_EQ(world.statistics().deliveries().gaps, 0U);
         EXPECT_EQ(violations_of(world), "");

@@ -14,7 +14,7 @@ namespace grapevine::sim::events_tree_heavy_test {
 namespace {
 
 const protocol::Events& events_of(const World& world, HostIndex host) {
-    return world.overlay(host).node().events();
+    return world.overlay(host).node().bus().events();
 }
 
 /// Fragments that all hosts have sent, unasked or on request.

@@ -23,9 +23,9 @@ struct Group {
         return world.overlay(host).node();
     }
     [[nodiscard]] protocol::Events::Counters events(HostIndex host) const {
-        return node(host).event_counters();
+        return node(host).bus().counters();
     }
-    [[nodiscard]] std::size_t served() const { return node(0).feed_server().feed_count(); }
+    [[nodiscard]] std::size_t served() const { return node(0).bus().feed_server().feed_count(); }
     void expect_all(std::uint64_t count) const {
         for (const HostIndex host : world.members())
             EXPECT_EQ(events(host).delivered, count) << host;
@@ -50,7 +50,7 @@ TEST(Feeds, a_busy_stream_leaves_the_datagrams_and_an_idle_one_returns_to_them) 
         ASSERT_TRUE(group.world.publish(0, "t", {}));
         group.world.run_for(10ms);
         group.expect_all(count + 1);
-        EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+        EXPECT_EQ(group.node(1).bus().feed_client().counters().failures, 0U);
     });
 }
 
@@ -63,7 +63,7 @@ TEST(Feeds, a_thousand_events_a_second_and_a_single_large_one_open_no_connection
         group.world.run_for(1ms);
         ASSERT_EQ(group.world.connections().end_count(), 0U);
     }
-    EXPECT_EQ(group.node(1).feed_client().counters().begun, 0U);
+    EXPECT_EQ(group.node(1).bus().feed_client().counters().begun, 0U);
 }
 
 TEST(Feeds, nobody_connects_to_an_old_publisher_or_in_an_overlay_with_rumors) {
@@ -77,7 +77,7 @@ TEST(Feeds, nobody_connects_to_an_old_publisher_or_in_an_overlay_with_rumors) {
         EXPECT_EQ(group.served(), 0U);
         group.world.run_for(5s);
         group.expect_all(count);
-        EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+        EXPECT_EQ(group.node(1).bus().feed_client().counters().failures, 0U);
     }
 }
 
@@ -87,7 +87,7 @@ TEST(Feeds, with_tcp_blocked_all_events_arrive_at_once_in_datagrams) {
     const std::uint64_t count = publish_busily(group.world, 0, 300ms);
     group.expect_all(count);
     group.world.run_for(6s);
-    EXPECT_EQ(group.node(1).feed_client().counters().failures, 1U);
+    EXPECT_EQ(group.node(1).bus().feed_client().counters().failures, 1U);
 }
 
 TEST(Feeds, a_restarted_member_fetches_a_backlog_of_a_dead_publisher_from_any_holder) {
@@ -100,7 +100,7 @@ TEST(Feeds, a_restarted_member_fetches_a_backlog_of_a_dead_publisher_from_any_ho
         group.world.start(1);
         group.world.run_for(3s);
         group.expect_all(count);
-        EXPECT_GT(group.node(1).feed_client().counters().events, count / 2);
+        EXPECT_GT(group.node(1).bus().feed_client().counters().events, count / 2);
         EXPECT_EQ(group.events(1).pushed, 0U) << "a backlog is not forwarded";
     });
 }
@@ -191,7 +191,7 @@ TEST(Feeds, a_pause_of_the_receiver_ends_no_feed) {
         count += publish_busily(group.world, 0, 2s);
         group.expect_all(count);
         EXPECT_EQ(group.events(1).feed_yields, 0U);
-        EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+        EXPECT_EQ(group.node(1).bus().feed_client().counters().failures, 0U);
     });
 }
 
@@ -205,7 +205,7 @@ TEST(Feeds, an_event_whose_dependency_is_lost_delays_a_feed_only_for_the_patienc
     }));
     count += 1 + publish_busily(world, 0, world.config().protocol.causal_patience + 20ms);
     group.expect_all(count);
-    EXPECT_EQ(group.node(1).feed_client().counters().failures, 0U);
+    EXPECT_EQ(group.node(1).bus().feed_client().counters().failures, 0U);
 }
 
 TEST(Feeds, a_publisher_that_stops_first_hands_over_the_events_of_its_channels) {
@@ -221,8 +221,8 @@ TEST(Feeds, a_publisher_that_stops_first_hands_over_the_events_of_its_channels) 
     ASSERT_EQ(group.served(), 4U);
     ASSERT_LT(group.events(1).delivered, count);
     const auto hand_over = [](overlay::Overlay& overlay, Instant now) {
-        overlay.node(now)->hand_over(now);
-        return overlay.node().is_handed_over();
+        overlay.node(now)->bus(now)->hand_over(now);
+        return overlay.node().bus().is_handed_over();
     };
     world.run_until([&] { return world.command(0, "hand_over", hand_over); }, 2s, 20ms);
     world.leave(0);

@@ -157,7 +157,7 @@ TEST(Multicast, announcements_that_are_sent_again_change_nothing) {
         world.run_for(60s);
         world.kill(4, Crash::power);
         world.run_for(30s);
-        const std::uint64_t view = world.overlay(0).node().view_fingerprint();
+        const std::uint64_t view = world.overlay(0).node().sync().fingerprint();
         const std::uint64_t nowhere = world.network().counters().nowhere;
         const Endpoint victim = Endpoint::v4(10, 9, 0, 1, 9470);
         for (const Bytes& bytes : std::vector<Bytes>(recorded)) {
@@ -165,7 +165,7 @@ TEST(Multicast, announcements_that_are_sent_again_change_nothing) {
         }
         world.run_for(30s);
         EXPECT_EQ(world.network().counters().nowhere, nowhere) << "the victim got nothing";
-        EXPECT_EQ(world.overlay(0).node().view_fingerprint(), view);
+        EXPECT_EQ(world.overlay(0).node().sync().fingerprint(), view);
         EXPECT_EQ(violations_of(world), "");
     });
 }

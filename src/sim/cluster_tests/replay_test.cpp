@@ -19,7 +19,7 @@ constexpr std::size_t kHosts = 6;
 std::string state_of(const World& world, HostIndex host) {
     const overlay::Overlay& overlay = world.overlay(host);
     std::string text = fmt::format("m{} view {:x} sessions {} deadline {}\n", host,
-                                   overlay.node().view_fingerprint(), overlay.session_count(),
+                                   overlay.node().sync().fingerprint(), overlay.session_count(),
                                    overlay.deadline().time_since_epoch().count());
     world.membership(host).for_each([&](const protocol::Member& member) {
         text += fmt::format("  {:x} {} {}\n", member.record->member.value(),
@@ -36,7 +36,7 @@ std::string state_of(const World& world, HostIndex host) {
     const protocol::Membership::Counters& counters = world.membership(host).counters();
     text += fmt::format("  refutations {} suspicions {} deaths {} delivered {}\n",
                         counters.refutations, counters.suspicions, counters.deaths,
-                        overlay.node().events().counters().delivered);
+                        overlay.node().bus().events().counters().delivered);
     return text;
 }
 

@@ -43,7 +43,7 @@ TEST(Scale, a_slow_daemon_that_restarts_does_not_get_all_records_from_each_cache
     const auto pushed = [&] {
         std::uint64_t sum = 0;
         for (HostIndex host = 0; host < kLast; ++host)
-            sum += world.overlay(host).node().counters().records_pushed;
+            sum += world.overlay(host).node().sync().counters().records_pushed;
         return sum;
     };
     const std::uint64_t before = pushed();

@@ -30,11 +30,11 @@ WorldConfig slow_world(std::uint64_t seed) {
 void expect_streams(const World& world, std::size_t ended_max) {
     for (HostIndex host = 0; host < kHosts; ++host) {
         const protocol::Node& node = world.overlay(host).node();
-        EXPECT_GE(node.events().stream_count(), kHosts);
-        EXPECT_LE(node.events().stream_count(), kHosts + ended_max);
+        EXPECT_GE(node.bus().events().stream_count(), kHosts);
+        EXPECT_LE(node.bus().events().stream_count(), kHosts + ended_max);
         EXPECT_LE(node.state_events().stream_count(), kHosts);
-        EXPECT_EQ(node.events().counters().gaps, 0U);
-        EXPECT_EQ(node.events().summary(), world.overlay(0).node().events().summary());
+        EXPECT_EQ(node.bus().events().counters().gaps, 0U);
+        EXPECT_EQ(node.bus().events().summary(), world.overlay(0).node().bus().events().summary());
     }
 }
 

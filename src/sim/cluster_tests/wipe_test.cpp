@@ -121,7 +121,7 @@ TEST(Wipes, events_are_not_given_to_newcomers_any_more) {
     EXPECT_FALSE(told.contains(6));
     EXPECT_FALSE(told.contains(7));
     for (const HostIndex host : world.members()) {
-        EXPECT_EQ(world.overlay(host).node().events().retained_bytes(), 0U) << host;
+        EXPECT_EQ(world.overlay(host).node().bus().events().retained_bytes(), 0U) << host;
     }
     EXPECT_EQ(world.why_not_converged(), "");
 }

@@ -12,7 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 
 const protocol::Events::Counters& counters_of(const World& world, HostIndex host) {
-    return world.overlay(host).node().events().counters();
+    return world.overlay(host).node().bus().events().counters();
 }
 
 auto far_from(HostIndex host, Duration distance) {
@@ -109,11 +109,12 @@ std::string stalled_feeds(std::uint64_t seed) {
     if (!start_and_converge(world)) return world.why_not_converged();
     world.run_for(5s);
     std::uint64_t count = publish_busily(world, 0, 200ms);
-    if (world.overlay(0).node().feed_server().feed_count() != 4) return "a member has no feed";
+    if (world.overlay(0).node().bus().feed_server().feed_count() != 4)
+        return "a member has no feed";
     world.connections().stall(0, 1h);
     count += publish_busily(world, 0, 200ms);
     world.run_for(5s);
-    if (world.overlay(1).node().feed_client().feed_count() > 0) return "a silent feed stays";
+    if (world.overlay(1).node().bus().feed_client().feed_count() > 0) return "a silent feed stays";
     return finding_of(world, count);
 }
 
@@ -189,8 +190,8 @@ std::string restart_before_a_backlog(std::uint64_t seed) {
     publish(6000, 900);
     const std::uint64_t old_count = count;
     const auto hand_over = [](overlay::Overlay& overlay, Instant now) {
-        overlay.node(now)->hand_over(now);
-        return overlay.node().is_handed_over();
+        overlay.node(now)->bus(now)->hand_over(now);
+        return overlay.node().bus().is_handed_over();
     };
     world.run_until([&] { return world.command(0, "hand_over", hand_over); }, 2s, 20ms);
     world.leave(0);

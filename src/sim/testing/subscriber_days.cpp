@@ -129,7 +129,7 @@ private:
     HostIndex any_host() { return static_cast<HostIndex>(world_.random().below(hosts_.size())); }
     EventId own_stream(HostIndex host) const {
         return {control::id_text(world_.member_of(host)),
-                world_.overlay(host).node().epoch().value()};
+                world_.overlay(host).node().bus().epoch().value()};
     }
 
     void append(HostIndex host, const overlay::Overlay::Action& action) {
@@ -181,8 +181,8 @@ private:
             return world_.kill(index, *crash);
         }
         const auto hand_over = [](overlay::Overlay& overlay, Instant now) {
-            overlay.node(now)->hand_over(now);
-            return overlay.node().is_handed_over();
+            overlay.node(now)->bus(now)->hand_over(now);
+            return overlay.node().bus().is_handed_over();
         };
         world_.run_until([&] { return world_.command(index, "hand_over", hand_over); }, 2s, 20ms);
         world_.leave(index);

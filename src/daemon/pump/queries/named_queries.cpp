@@ -131,7 +131,7 @@ void NamedQueries::on_answered(const overlay::Overlay::Answered& answered) {
     const auto found = queries_.find(answered.number);
     if (found == queries_.end()) return;
     const protocol::Node& node = overlay_.node();
-    found->second.answered(node.membership(), node.wall_zero_us(), answered.answer);
+    found->second.answered(node.membership(), node.clock().zero_us(), answered.answer);
 }
 
 bool NamedQueries::on_gathered(const overlay::Overlay::Gathered& gathered) {

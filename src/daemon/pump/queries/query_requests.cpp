@@ -169,7 +169,7 @@ void QueryRequests::trace(const control::TraceEvent& wanted,
             const protocol::Node& node = overlay_.node();
             control::TraceView view =
                 view_of(node.membership(),
-                        protocol::report_trace(publisher, *gathered, node.wall_zero_us()));
+                        protocol::report_trace(publisher, *gathered, node.clock().zero_us()));
             view.event = id;
             if (view.nodes.empty() && view.untraced.empty()) {
                 return reply(refuse(

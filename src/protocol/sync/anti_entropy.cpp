@@ -1,7 +1,8 @@
+#include "protocol/sync/anti_entropy.hpp"
+
 #include <algorithm>
 #include <utility>
 
-#include "protocol/node.hpp"
 #include "protocol/random_times.hpp"
 #include "wire/size.hpp"
 
@@ -22,16 +23,14 @@ constexpr std::size_t kPullItemsMax = 40;
 
 }  // namespace
 
-// -- Anti-entropy --
-
-void Node::begin_sync(Instant now, MemberId peer) {
+void AntiEntropy::begin(Instant now, MemberId peer) {
     next_sync_ = now + jittered(random_, slowdown_ * config_.sync_interval);
     ++counters_.syncs_begun;
-    post(peer, wire::SyncDigest{reconciler_.buckets()});
-    post(peer, notices_.digest(false));
+    packer_.add(peer, wire::SyncDigest{reconciler_.buckets()});
+    packer_.add(peer, notices_.digest(false));
 }
 
-void Node::handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest) {
+void AntiEntropy::handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest) {
     std::vector<std::uint8_t> buckets = reconciler_.differing(digest.buckets);
     // Requests can be lost, and an observer drops our answers while we lack its record. Only in a
     // large group does it wait longer for a newcomer (overload.hpp).
@@ -48,20 +47,20 @@ void Node::handle_digest(Instant now, MemberId from, const wire::SyncDigest& dig
     random_.shuffle(std::span(buckets));
     std::size_t bytes = 0;
     for (const std::uint8_t bucket : buckets) {
-        for (wire::SyncEntries& part : reconciler_.entries_of(bucket, kBudget)) {
+        for (wire::SyncEntries& part : reconciler_.entries_of(bucket, Packer::kBudget)) {
             bytes += wire::encoded_size(wire::Section(part));
-            if (bytes > kEntryPacketsMax * kBudget) return;
+            if (bytes > kEntryPacketsMax * Packer::kBudget) return;
             counters_.sync_entries += part.entries.size();
-            post(from, std::move(part));
+            packer_.add(from, std::move(part));
         }
     }
 }
 
-void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& theirs) {
+void AntiEntropy::handle_entries(Instant now, MemberId from, const wire::SyncEntries& theirs) {
     wire::SyncPull pull;
     std::size_t fetched = 0;
     const auto send_pull = [&] {
-        if (!pull.items.empty()) post(from, std::move(pull));
+        if (!pull.items.empty()) packer_.add(from, std::move(pull));
         pull = {};
     };
     std::vector<Records::Want> lacks;
@@ -76,8 +75,8 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
         const auto floor = membership_.forgotten_at(entry.member);
         if (floor && entry.incarnation <= *floor) {
             // If the member is of another zone than the peer, that cannot find its end itself.
-            if (zones_.is_on())
-                waiting_for(from).items.push_back(membership_.end_of_forgotten(entry.member));
+            if (!config_.zone_label.empty())
+                packer_.add_news(from, membership_.end_of_forgotten(entry.member));
             continue;
         }
         if (mine == nullptr || mine->record->incarnation < entry.incarnation) {
@@ -112,8 +111,8 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
         if (const Member* mine = membership_.find(id)) offer(*mine, Version{}, Version{});
     }
     for (wire::StateDelta& delta :
-         records_.pack(lacks, kEntryPacketsMax * kBudget, random_.next())) {
-        post(from, std::move(delta));
+         records_.pack(lacks, kEntryPacketsMax * Packer::kBudget, random_.next())) {
+        packer_.add(from, std::move(delta));
     }
     if (fetched > kCatchUpThreshold) catch_up_ = now + slowdown_ * kRecordsCatchUpPause;
 }
@@ -121,28 +120,81 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
 /// We are accused with an incarnation that we never had. Either this is a lie, or this disk was
 /// restored from an old copy and others hold a later record of ours. Only that record makes us
 /// raise our incarnation by more than a few.
-void Node::ask_for_own(MemberId from) {
+void AntiEntropy::ask_for_own(MemberId from) {
     if (from == kNobody) return;
     const wire::SyncEntry own = entry_of(*membership_.find(membership_.self()));
-    post(from, wire::SyncPull{{{own.member, true, own.version, own.collected}}});
+    packer_.add(from, wire::SyncPull{{{own.member, true, own.version, own.collected}}});
 }
 
-void Node::handle_pull(MemberId from, const wire::SyncPull& pull) {
+void AntiEntropy::handle_pull(MemberId from, const wire::SyncPull& pull) {
     std::vector<Records::Want> wants;
     for (const wire::SyncPull::Item& item : pull.items) {
         const Member* member = membership_.find(item.member);
         if (member == nullptr) continue;
         if (item.wants_record) {
             ++counters_.records_pushed;
-            waiting_for(from).repairs.emplace_back(member->record);
+            packer_.add_repair(from, member->record);
             if (member->status == wire::Status::suspect) repair(from, item.member);
         }
         wants.push_back({item.member, item.state_from, item.state_collected});
     }
     for (wire::StateDelta& delta :
-         records_.pack(wants, kEntryPacketsMax * kBudget, random_.next())) {
-        post(from, std::move(delta));
+         records_.pack(wants, kEntryPacketsMax * Packer::kBudget, random_.next())) {
+        packer_.add(from, std::move(delta));
     }
+}
+
+void AntiEntropy::handle_notices(MemberId from, const wire::NoticeDigest& digest) {
+    Notices::Difference difference = notices_.compare(digest);
+    for (wire::SharedNotice& notice : difference.lacking) {
+        packer_.add_repair(from, std::move(notice));
+    }
+    if (difference.is_behind && !digest.is_reply) {
+        packer_.add(from, notices_.digest(true));
+    }
+}
+
+wire::SyncEntry AntiEntropy::entry_of(const Member& member) const {
+    const Record* record = records_.find(member.record->member);
+    wire::SyncEntry entry{member.record->member, member.record->incarnation, {}, {}};
+    if (record != nullptr) {
+        entry.collected = record->collected;
+        entry.version = record->version;
+    }
+    return entry;
+}
+
+void AntiEntropy::refresh_entry(MemberId id) {
+    // Compare only live members, so that a digest does not grow with dead ones. A peer that
+    // believes that a dead member is alive sends its record, and learns that it is dead.
+    const Member* member = membership_.find(id);
+    if (member != nullptr && member->is_present()) {
+        reconciler_.set(entry_of(*member));
+    } else {
+        reconciler_.erase(id);
+    }
+}
+
+void AntiEntropy::repair(MemberId to, MemberId member) {
+    if (auto item = connectivity_.item_for(to, member)) {
+        ++counters_.records_pushed;
+        packer_.add_repair(to, std::move(*item));
+    }
+}
+
+void AntiEntropy::tell(MemberId to, MemberId member) {
+    if (to == membership_.self()) return;
+    if (auto item = connectivity_.item_for(to, member)) {
+        ++counters_.records_pushed;
+        packer_.add_news(to, std::move(*item));
+    }
+}
+
+bool AntiEntropy::advance(Instant now) {
+    record_requests_.expire(now);
+    if (now < catch_up_) return false;
+    catch_up_ = kNever;
+    return true;
 }
 
 }  // namespace grapevine::protocol
