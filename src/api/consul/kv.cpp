@@ -5,6 +5,7 @@
 
 #include "api/consul/call.hpp"
 #include "api/consul/limits.hpp"
+#include "api/json/answer_fields.hpp"
 #include "api/text.hpp"
 #include "base/text.hpp"
 #include "control/consul/flags.hpp"
@@ -115,20 +116,20 @@ struct Errand : std::enable_shared_from_this<Errand> {
         if (values.empty() && !is_root_listing) return reply.text({}, 404);
         if (query.has("keys")) return reply.document(names());
         if (query.has("raw") && !query.is_prefix()) return reply.text(values.front().entry.value);
-        json::array list;
+        std::string list = "[";
         for (const auto& [entry, flags] : values) {
-            json::object pair;
-            pair["Key"] = entry.key;
-            pair["Value"] =
-                entry.value.empty() ? json::value() : json::value(to_base64(as_bytes(entry.value)));
-            pair["Flags"] = flags;
-            pair["LockIndex"] = 0;
-            pair["CreateIndex"] = 1;
+            AnswerFields pair(list += list.size() == 1 ? "{" : ",{");
+            pair.add("Key", entry.key);
+            if (entry.value.empty()) pair.add_constant("Value", nullptr);
+            pair.add_optional("Value", to_base64(as_bytes(entry.value)));
+            pair.add("Flags", flags);
+            pair.add("LockIndex", 0);
+            pair.add("CreateIndex", 1);
             // Not that of a change after the reading: a client that blocks on it would miss that.
-            pair["ModifyIndex"] = std::min(index, keys->of_key(entry.key));
-            list.push_back(std::move(pair));
+            pair.add("ModifyIndex", std::min(index, keys->of_key(entry.key)));
+            list += '}';
         }
-        reply.document(std::move(list));
+        reply.shared(std::make_shared<const std::string>(std::move(list += ']')));
     }
 
     /// Each up to the first separator behind the prefix, and once.

@@ -75,12 +75,13 @@ struct SocketReply {
     std::string_view type;
     std::optional<std::string_view> id{};
     std::optional<std::string_view> cursor{};
-    std::optional<control::PublishReceipt> receipt{};
+    const control::PublishReceipt* receipt = nullptr;
     std::optional<std::string_view> problem{};  ///< As JSON.
 };
 void add_fields(AnswerFields& to, const SocketReply& reply) {
-    const bool is_published = reply.receipt.has_value();
-    const control::PublishReceipt receipt = reply.receipt.value_or(control::PublishReceipt());
+    const bool is_published = reply.receipt != nullptr;
+    const control::PublishReceipt none;
+    const control::PublishReceipt& receipt = is_published ? *reply.receipt : none;
     to.name("SocketReply", "A message from the daemon other than a StreamItem.");
     to.add("type", reply.type,
            {.one_of = {"subscribed", "unsubscribed", "published", "error", "heartbeat"}});
@@ -90,7 +91,7 @@ void add_fields(AnswerFields& to, const SocketReply& reply) {
     to.add_if(is_published, "epoch", receipt.epoch);
     to.add_if(is_published, "sequence", receipt.sequence);
     to.add_optional("channel", receipt.channel);
-    to.add_if(is_published, "event_id", event_id(receipt));
+    to.add_if(is_published, "event_id", control::EventIdText(receipt).view());
     to.add_json("problem", reply.problem, {.schema = "Problem"});
 }
 
@@ -157,7 +158,12 @@ std::string encode_unsubscribed(std::string_view id) {
 }
 
 std::string encode_published(std::string_view id, const control::PublishReceipt& receipt) {
-    return encode_entry(SocketReply{.type = "published", .id = id, .receipt = receipt});
+    std::string text;
+    text.reserve(160 + id.size());  // The other fields at their usual lengths.
+    AnswerFields fields(text += '{');
+    add_fields(fields, SocketReply{.type = "published", .id = id, .receipt = &receipt});
+    text += '}';
+    return text;
 }
 
 std::string encode_error(std::string_view id, std::string_view problem) {

@@ -215,6 +215,8 @@ Result<Cell> decode_cell(ByteView bytes) {
 }
 
 std::string_view encoded_id(ByteView cell) {
+    // Each comparison of an index comes here, and most lengths have one byte.
+    if (cell[0] < 0x80) return as_text(cell.subspan(1, cell[0]));
     Reader reader(cell);
     const auto bytes = reader.sized_bytes(cell.size(), "cell.id");
     assert(bytes);

@@ -1,6 +1,7 @@
 #include "runtime/http/http_websocket.hpp"
 
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/beast/core/buffers_to_string.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
@@ -24,12 +25,13 @@ namespace grapevine::runtime {
 // handshake and control frames. Each frame enters the buffer whole.
 class AnyStream {
 public:
-    using executor_type = boost::asio::any_io_executor;
+    // Beast copies it several times for each message, which is slow with any_io_executor.
+    using executor_type = boost::asio::io_context::executor_type;
 
-    AnyStream(std::unique_ptr<Transport> transport, std::string unread)
-        : transport_(std::move(transport)), unread_(std::move(unread)) {}
+    AnyStream(executor_type executor, std::unique_ptr<Transport> transport, std::string unread)
+        : executor_(executor), transport_(std::move(transport)), unread_(std::move(unread)) {}
 
-    executor_type get_executor() { return transport_->socket().get_executor(); }
+    executor_type get_executor() { return executor_; }
     Transport& transport() { return *transport_; }
 
     /// Before the first write. A write keeps `owner` alive. `on_output` is called when a write
@@ -130,6 +132,7 @@ private:
                                });
     }
 
+    executor_type executor_;
     std::unique_ptr<Transport> transport_;
     std::string unread_;
     std::weak_ptr<void> owner_;
@@ -198,7 +201,7 @@ public:
         : HttpPeer(user),
           server_(std::move(server)),
           request_(std::move(request)),
-          stream_(std::move(transport), std::move(unread)),
+          stream_(server_->loop.context().get_executor(), std::move(transport), std::move(unread)),
           write_timer_(server_->loop, [this] { on_write_timeout(); }, Timer::Use::timeout) {
         websocket::stream_base::timeout patience{};
         patience.handshake_timeout = server_->options.header_timeout;
