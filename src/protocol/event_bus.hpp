@@ -94,12 +94,12 @@ public:
     }
     template <typename Action>
     bool drain_channels(Instant now, Outbox<Action>& outbox) {
-        return channels_.has_actions() && route(now, channels_, outbox);
+        return route(now, channels_, outbox);
     }
     template <typename Action>
     bool drain_feeds(Instant now, Outbox<Action>& outbox) {
-        const bool is_busy = feed_client_.has_actions() && route(now, feed_client_, outbox);
-        return (feed_server_.has_actions() && route(now, feed_server_, outbox)) || is_busy;
+        const bool is_busy = route(now, feed_client_, outbox);
+        return route(now, feed_server_, outbox) || is_busy;
     }
     [[nodiscard]] Instant deadline() const {
         return std::min({events_.deadline(), channels_.deadline(), feed_client_.deadline(),

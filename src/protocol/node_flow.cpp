@@ -20,7 +20,7 @@ void Node::settle(Instant now, Origin origin) {
         is_busy |= records_.has_actions() && settle_records(now, origin);
         const bool has_spread =
             (rumors_.has_actions() || bus_.events().has_actions()) && settle_spread(now);
-        is_busy |= bus_.drain_channels(now, outbox_);
+        is_busy |= bus_.channels().has_actions() && bus_.drain_channels(now, outbox_);
         is_busy |= (state_.has_actions() || state_events_.has_actions()) && settle_state(now);
         is_busy |= clock_.clocks().has_actions() && clock_.ask(now);
         is_busy |= (gather_.has_actions() || !reach_debts_.empty()) && settle_questions(now);
@@ -28,7 +28,8 @@ void Node::settle(Instant now, Origin origin) {
         is_busy |= aggregates_.has_actions() && settle_aggregates();
         if (is_busy) slow_deadline_.reset();
         is_busy |= has_spread;
-        is_busy |= bus_.drain_feeds(now, outbox_);
+        is_busy |= (bus_.feed_client().has_actions() || bus_.feed_server().has_actions()) &&
+                   bus_.drain_feeds(now, outbox_);
     }
 }
 

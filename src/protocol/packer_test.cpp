@@ -26,7 +26,9 @@ TEST(Packer, probes_go_first_and_each_peer_gets_its_own_packet) {
 
 TEST(Packer, the_section_that_exceeds_the_budget_begins_the_next_packet) {
     NodeParts parts;
-    const wire::Section digest = wire::SyncDigest{};
+    wire::SyncDigest full;
+    full.buckets.fill(1);
+    const wire::Section digest = full;
     const std::size_t fitting = Packer::kBudget / wire::encoded_size(digest);
     for (std::size_t count = 0; count <= fitting; ++count)
         parts.packer.add(NodeParts::kPeer, wire::Section(digest));
