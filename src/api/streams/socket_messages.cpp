@@ -70,6 +70,16 @@ Outcome<void> check_without(const JsonReader& reader, std::string_view type) {
     return {};
 }
 
+/// So that a client with several open requests knows which one has the typo.
+std::string id_of_refused(std::string_view text) {
+    boost::system::error_code failure;
+    const json::value message = json::parse(text, failure);
+    const json::value* const id = message.find_pointer("/id", failure);
+    const bool is_id =
+        id != nullptr && id->is_string() && id->get_string().size() <= kSocketIdBytesMax;
+    return is_id ? std::string(id->get_string()) : "";
+}
+
 /// Every message of the daemon other than a StreamItem.
 struct SocketReply {
     std::string_view type;
@@ -128,7 +138,12 @@ Outcome<void> check_followed_services(const std::vector<std::string>& names,
 }
 
 Outcome<SocketMessage> decode_socket_message(std::string_view json, std::string& id_out) {
-    const JsonReader reader = GV_TRY(JsonReader::parse(json, keys_of<SocketRequest>()));
+    const auto parsed = JsonReader::parse(json, keys_of<SocketRequest>());
+    if (!parsed) {
+        id_out = id_of_refused(json);
+        return std::unexpected(parsed.error());
+    }
+    const JsonReader& reader = *parsed;
     const std::string id = GV_TRY(reader.text("id")).value_or("");
     GV_TRY_VOID(check_size("id", id.size(), kSocketIdBytesMax));
     id_out = id;

@@ -154,6 +154,14 @@ TEST(Socket, each_message_needs_its_scope) {
     EXPECT_EQ(Socket(bench, publisher).ask(subscribe).at("problem").at("status").as_int64(), 403);
 }
 
+TEST(Socket, the_refusal_of_a_misspelt_key_has_the_id_of_its_message) {
+    Bench bench;
+    const json::value answer =
+        Socket(bench).ask(R"({"type":"publish","id":"p","topic":"t","paylod":"x"})");
+    EXPECT_EQ(answer.at("id").as_string(), "p");
+    EXPECT_EQ(answer.at("problem").at("field").as_string(), "paylod");
+}
+
 TEST(Socket, an_id_is_subscribed_once) {
     Bench bench;
     Socket socket(bench);

@@ -366,7 +366,10 @@ private:
 
     void on_output(error_code failure) {
         if (!is_open_ || !is_accepted_) return;
-        if (failure) return close_now();
+        if (failure) {
+            deliver();
+            return close_now();
+        }
         if (pending_bytes() > 0)
             return write_timer_.arm(server_->loop.now() + server_->options.write_timeout);
         write_timer_.cancel();
