@@ -5,6 +5,7 @@ import abc
 import contextlib
 import functools
 import http.client
+import io
 import json
 import select
 import socket
@@ -115,6 +116,24 @@ def _content(method: str, path: str, response: Response) -> Any:
 def _read_whole(response: HTTPResponse) -> Response:
     kind, retry_after = (response.headers.get(name, "") for name in ("Content-Type", "Retry-After"))
     return Response(response.status, kind, retry_after, not response.will_close, response.read())
+
+
+class StreamBody(io.RawIOBase):
+    """The body of a stream, for a `BufferedReader`. http.client takes long to read each line."""
+
+    def __init__(self, response: HTTPResponse) -> None:
+        self._response = response
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        try:
+            data = self._response.read1(len(buffer))
+        except http.client.IncompleteRead:  # The reader reports every end as a lost connection.
+            return 0
+        buffer[: len(data)] = data
+        return len(data)
 
 
 def _unreachable(endpoint: Endpoint, failure: Exception) -> Unavailable:
@@ -320,7 +339,6 @@ class Http:
             yield TO_THREAD  # A task may wait long for one, and must hold no connection meanwhile.
         has_new_token, next_pauses = False, pauses()
         while True:
-            pause = next(next_pauses)
             self.check_open()
             try:
                 return (yield from attempt())
@@ -328,6 +346,7 @@ class Http:
                 # The call of a signal handler can fail in the middle of this one.
                 if error._has_ended_a_call or isinstance(error, UnknownOutcome):
                     raise
+                pause = next(next_pauses)
                 if isinstance(error, Unavailable):
                     self.reset()
                     is_final = (error.was_sent and method != "GET") or _is_too_late(pause, deadline)

@@ -9,7 +9,7 @@ during I/O, which includes the log.
 import atexit
 import contextlib
 import functools
-import http.client
+import io
 import itertools
 import json
 import math
@@ -31,7 +31,7 @@ from ._fork import (
     start_thread,
     watch_forks,
 )
-from ._http import Http, cut, escape, pauses
+from ._http import Http, StreamBody, cut, escape, pauses
 from ._progress import is_final, report_progress
 from ._values import Json
 from ._waiting import Cancellation, Deadline, Signal
@@ -393,21 +393,21 @@ class Session:
         with connection, response, deadline.interrupting(functools.partial(cut, connection)):
             try:
                 connection.settimeout(_SILENCE_SECONDS_MAX)
-                self._read(response, stream)
+                self._read(io.BufferedReader(StreamBody(response)), stream)
             finally:
                 cut(connection)  # A fork during `close` would leave the stream open in the child.
 
-    def _read(self, response: http.client.HTTPResponse, stream: Cancellation) -> None:
+    def _read(self, body: io.BufferedReader, stream: Cancellation) -> None:
         fresh_seconds = 0.0
         # A line without its end was cut, and will come again.
-        while (line := response.readline(_LINE_BYTES_MAX)).endswith(b"\n"):
+        while (line := body.readline(_LINE_BYTES_MAX)).endswith(b"\n"):
             self.fresh_until = time.monotonic() + fresh_seconds
             if not line.startswith(b"data: "):
                 continue
             item = json.loads(line[6:])
             if item["type"] == "batch":
                 size = item["bytes"]
-                if not 0 < size <= _LINE_BYTES_MAX or len(batch := response.read(size)) < size:
+                if not 0 < size <= _LINE_BYTES_MAX or len(batch := body.read(size)) < size:
                     break
                 item["events"], item["last"] = read_events(item, batch)
             if item["type"] == "session":
