@@ -4,6 +4,7 @@ It reads what the daemon writes: HTTP/1.1 with a Content-Length, or without a bo
 so threads and tasks share it.
 """
 
+import functools
 import re
 from dataclasses import dataclass
 
@@ -13,6 +14,8 @@ from ._errors import Refused
 HEAD_BYTES_MAX = 16 << 10
 # The size of a full key-value store. At the limit: a longer body is unreadable.
 BODY_BYTES_MAX = 1 << 30
+# Responses of one kind and size have equal heads. At the limit: the oldest is parsed again.
+_KNOWN_HEADS_MAX = 64
 
 _NAME = r"[-!#$%&'*+.^_`|~0-9A-Za-z]+"  # RFC 9110, section 5.6.2.
 _METHOD, _PATH, _TOKEN = re.compile(_NAME), re.compile(r"[!-~]+"), re.compile(r"[ -~]*")
@@ -80,7 +83,8 @@ class ResponseReader:
                 if len(buffer) >= HEAD_BYTES_MAX:
                     raise Unreadable(f"its head is longer than {HEAD_BYTES_MAX} bytes")
                 return None
-            response = self._response = self._read_head(buffer[:end].decode("latin-1"))
+            self._body_bytes, fields = _read_head(self._method, buffer[:end].decode("latin-1"))
+            response = self._response = Response(*fields)
             del buffer[: end + 4]
         if (surplus := len(buffer) - self._body_bytes) < 0:
             return None
@@ -92,25 +96,29 @@ class ResponseReader:
         response.body = bytes(buffer)
         return response
 
-    def _read_head(self, head: str) -> Response:
-        if not _HEAD.fullmatch(head):
-            if re.match(_STATUS_LINE, head):
-                raise Unreadable("a header is malformed")
-            raise Unreadable(f"it begins with {head[:40]!r}, not with a final status of HTTP/1.1")
-        status, found = int(head[9:12]), _USED_HEADER.findall(head.lower())
-        if len(headers := dict(found)) < len(found):
-            names = [name for name, _ in found]
-            raise Unreadable(f"it has the header {max(names, key=names.count)} twice")
-        if self._method != "HEAD" and status not in (204, 304):
-            if "transfer-encoding" in headers:
-                raise Unreadable("it is a stream; use a route that answers with one document")
-            # `int` takes signs and underscores too, and refuses thousands of digits.
-            length = headers.get("content-length", "").strip("\t ")
-            if not length.isdecimal() or len(length) > 20:
-                raise Unreadable("it has no valid content-length")
-            self._body_bytes = int(length)
-            if self._body_bytes > BODY_BYTES_MAX:
-                raise Unreadable(f"its body is longer than {BODY_BYTES_MAX} bytes; ask for less")
-        is_kept = "close" not in headers.get("connection", "")
-        retry_after = headers.get("retry-after", "").strip("\t ")
-        return Response(status, headers.get("content-type", ""), retry_after, is_kept)
+
+@functools.lru_cache(_KNOWN_HEADS_MAX)
+def _read_head(method: str, head: str) -> tuple[int, tuple[int, str, str, bool]]:
+    """Returns the size of the body, and the other fields of a `Response`."""
+    if not _HEAD.fullmatch(head):
+        if re.match(_STATUS_LINE, head):
+            raise Unreadable("a header is malformed")
+        raise Unreadable(f"it begins with {head[:40]!r}, not with a final status of HTTP/1.1")
+    status, found = int(head[9:12]), _USED_HEADER.findall(head.lower())
+    if len(headers := dict(found)) < len(found):
+        names = [name for name, _ in found]
+        raise Unreadable(f"it has the header {max(names, key=names.count)} twice")
+    body_bytes = 0
+    if method != "HEAD" and status not in (204, 304):
+        if "transfer-encoding" in headers:
+            raise Unreadable("it is a stream; use a route that answers with one document")
+        # `int` takes signs and underscores too, and refuses thousands of digits.
+        length = headers.get("content-length", "").strip("\t ")
+        if not length.isdecimal() or len(length) > 20:
+            raise Unreadable("it has no valid content-length")
+        body_bytes = int(length)
+        if body_bytes > BODY_BYTES_MAX:
+            raise Unreadable(f"its body is longer than {BODY_BYTES_MAX} bytes; ask for less")
+    is_kept = "close" not in headers.get("connection", "")
+    retry_after = headers.get("retry-after", "").strip("\t ")
+    return body_bytes, (status, headers.get("content-type", ""), retry_after, is_kept)
