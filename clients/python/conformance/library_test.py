@@ -216,6 +216,17 @@ class QueryTest(DaemonTest):
             with mock.patch("threading.Thread.start", side_effect=AssertionError):
                 self.assertEqual(self.runner.run(self.ask("")), ["a"])
 
+    def test_each_query_of_a_burst_gets_its_own_answer_byte_for_byte(self) -> None:
+        # More than a handler runs at once, so each must free its place.
+        payloads = [b"", b'{"payload": "a"}', *(bytes([255, each]) for each in range(100))]
+
+        async def run() -> list[grapevine.QueryResult]:
+            await self.tasks.serve("q", mock.AsyncMock(side_effect=lambda query: query.payload))
+            return await asyncio.gather(*(self.tasks.ask("q", one, timeout=30) for one in payloads))
+
+        found = [answer.payload for each in self.runner.run(run()) for answer in each.answers]
+        self.assertEqual(found, payloads)
+
     def test_a_query_for_a_closed_loop_is_logged_and_keeps_the_stream(self) -> None:
         asyncio.run(self.tasks.serve("q", mock.AsyncMock()))
         stream = self.tasks._inner._session.id

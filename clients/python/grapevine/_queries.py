@@ -1,13 +1,13 @@
 """Answering queries."""
 
-import threading
 from collections.abc import Callable
 
 from ._background_log import background_log
 from ._errors import Refused, log
 from ._session import Part, Session
-from ._values import Json, Query, bytes_at, to_base64
+from ._values import Json, Query, bytes_at, to_bytes
 from ._waiting import Deadline, Steps
+from ._wire import Raw
 
 _RUNNING_MAX = 64
 
@@ -21,18 +21,19 @@ class Handler(Part):
         """`start` runs on the thread of the stream, so it must not wait for the answer."""
         super().__init__(session, {"name": name})
         self._start = start
-        self._room = threading.Semaphore(_RUNNING_MAX)
+        self._running: set[Reply] = set()  # Only the stream's thread adds, so it needs no lock.
 
     def _deliver(self, item: Json) -> None:
         if item["type"] != "query" or self._error:
             return
-        if not self._room.acquire(blocking=False):
+        if len(self._running) >= _RUNNING_MAX:
             background_log.error("grapevine: a query gets no answer: %d are running", _RUNNING_MAX)
             return
+        self._running.add(reply := Reply(self, item["query"]))
         try:
-            self._start(Reply(self, item["query"]))
+            self._start(reply)
         except RuntimeError as error:  # The loop is closed, or no thread can start.
-            self._room.release()
+            self._running.discard(reply)
             background_log.error("grapevine: a query gets no answer: %s", error)
 
 
@@ -46,13 +47,13 @@ class Reply:
         return Query(self._data["from"]["name"], bytes_at(self._data, "payload") or b"")
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> bool:
-        self._handler._room.release()
+        self._handler._running.discard(self)
         if is_failure := isinstance(error, Exception):
             log.exception("grapevine: the query '%s' gets no answer", self._data["name"])
         return is_failure
 
     def send(self, answer: str | bytes, deadline: Deadline) -> Steps[None]:
-        path, body = f"queries/{self._data['id']}/answer", {"payload_base64": to_base64(answer)}
+        path, body = f"queries/{self._data['id']}/answer", Raw(to_bytes(answer))
         try:
             yield from self._handler._session.http.request_steps("POST", path, body, deadline)
         except Refused as refused:

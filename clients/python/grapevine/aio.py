@@ -5,6 +5,7 @@ repeated, but may have had its effect.
 """
 
 import asyncio
+import collections
 import contextlib
 import contextvars
 import functools
@@ -354,6 +355,8 @@ class Client:
         """Answers the queries of this name."""
         loop, http = asyncio.get_running_loop(), self._inner._http
         tasks: set[asyncio.Task[None]] = set()  # A loop holds its tasks only weakly.
+        arrived = collections.deque[_queries.Reply]()
+        is_woken = False  # One wake of the loop starts all queries that have arrived by then.
 
         async def run(reply: _queries.Reply) -> None:
             with reply as query:
@@ -361,13 +364,22 @@ class Client:
                 # The client's own queries may hold all its threads while they wait for this.
                 await run_steps(None, reply.send(result, deadline), deadline)
 
-        def start_task(reply: _queries.Reply) -> None:
-            tasks.add(task := loop.create_task(run(reply)))
-            task.add_done_callback(tasks.discard)
+        def start_tasks() -> None:
+            nonlocal is_woken
+            is_woken = False
+            while arrived:
+                tasks.add(task := loop.create_task(run(arrived.popleft())))
+                task.add_done_callback(tasks.discard)
 
         def start(reply: _queries.Reply) -> None:
-            # The variables of the stream's thread are not for the application.
-            loop.call_soon_threadsafe(start_task, reply, context=contextvars.Context())
+            nonlocal is_woken
+            if loop.is_closed():
+                raise RuntimeError("the event loop is closed")
+            arrived.append(reply)
+            if not is_woken:
+                is_woken = True
+                # The variables of the stream's thread are not for the application.
+                loop.call_soon_threadsafe(start_tasks, context=contextvars.Context())
 
         return Handler(await _open(self, lambda: self._inner._serve(name, start)))
 
