@@ -62,10 +62,6 @@ async def run_steps(session: _session.Session | None, steps: Steps[_T], deadline
     loop = asyncio.get_running_loop()
     try:
         descriptor = next(steps)
-        if descriptor is not TO_THREAD:
-            # A busy loop often has the response after one turn, which saves a reader and a timer.
-            await asyncio.sleep(0)
-            descriptor = steps.send(True)
         while descriptor is not TO_THREAD:
             loop.add_reader(descriptor, _wake, woken := loop.create_future())
             timer = loop.call_later(deadline.left(), _wake, woken)

@@ -16,8 +16,8 @@ _WAIT_SECONDS_MAX = 1_000_000  # poll() takes no more than 2^31 milliseconds.
 
 _T = TypeVar("_T")
 # Threads and tasks run the same code for a request: a generator that yields before each wait. A
-# thread ignores that. For a task, a descriptor means "send me True when this is readable, at the
-# deadline, or sooner".
+# thread ignores that. For a task, a descriptor means "send me True when this is readable, or at
+# the deadline".
 Steps = Generator[int | None, bool | None, _T]
 TO_THREAD: Final = None  # What follows can block, so a task continues on a thread.
 
