@@ -29,27 +29,28 @@ bool wants_change(const control::Log::Filter& filter, const LogItem& item) {
 }
 
 std::shared_ptr<Followers::Follower> Followers::add(Follower wanted) {
-    std::shared_ptr<Follower> follower(std::make_unique<Follower>(std::move(wanted)).release(),
-                                       [this](Follower* ended) {
-                                           const std::unique_ptr<Follower> owned(ended);
-                                           remove(*owned);
-                                       });
+    const Entry entry{++added_, std::make_unique<Follower>(std::move(wanted)).release()};
+    std::shared_ptr<Follower> follower(entry.second, [this, entry](Follower* ended) {
+        const std::unique_ptr<Follower> owned(ended);
+        remove(entry);
+    });
     follower->self = follower;
     const control::Log::Filter& filter = follower->filter;
-    all_.insert(follower.get());
-    for (const std::string& pattern : filter.topics) by_topic_.add(pattern, follower.get());
+    all_.insert(entry);
+    for (const std::string& pattern : filter.topics) by_topic_.add(pattern, entry);
     if (filter.with_members || filter.with_records || !filter.state_prefixes.empty() ||
         !filter.services.empty())
-        of_changes_.insert(follower.get());
+        of_changes_.insert(entry);
     return follower;
 }
 
-void Followers::remove(Follower& follower) {
+void Followers::remove(Entry entry) {
+    Follower& follower = *entry.second;
     // The backlog of a disconnected program goes on counting its losses.
     end_idle(follower);
-    all_.erase(&follower);
-    of_changes_.erase(&follower);
-    for (const std::string& pattern : follower.filter.topics) by_topic_.remove(pattern, &follower);
+    all_.erase(entry);
+    of_changes_.erase(entry);
+    for (const std::string& pattern : follower.filter.topics) by_topic_.remove(pattern, entry);
 }
 
 void Followers::begin_idle(Follower& follower) {
@@ -82,7 +83,7 @@ void Followers::announce(const LogItem& item) {
     if (const auto* const run = std::get_if<LogItem::Event>(&item.what))
         return announce_events(*run);
     const bool is_gap = std::holds_alternative<LogItem::Gap>(item.what);
-    for (Follower* const each : is_gap ? all_ : of_changes_) {
+    for (const auto& [number, each] : is_gap ? all_ : of_changes_) {
         if (is_gap ? !each->filter.topics.empty() : wants_change(each->filter, item))
             make_due(*each);
     }
@@ -91,21 +92,21 @@ void Followers::announce(const LogItem& item) {
 void Followers::announce_events(const LogItem::Event& run) {
     if (by_topic_.is_empty()) return;
     if (!tails_.is_continued_by(run)) {
-        for (Follower* const each : all_) {
+        for (const auto& [number, each] : all_) {
             if (each->has_sequences) make_due(*each);
         }
     }
     std::string_view topic;  // Most events have the topic of the one before.
     run.entries.for_each([&](const BatchEntry& entry) {
         if (entry.topic == std::exchange(topic, entry.topic)) return;
-        by_topic_.match(topic, [this](const std::set<Follower*>& subscribers) {
-            for (Follower* const each : subscribers) make_due(*each);
+        by_topic_.match(topic, [this](const std::set<Entry>& subscribers) {
+            for (const auto& [number, each] : subscribers) make_due(*each);
         });
     });
 }
 
 void Followers::announce_loss() {
-    for (Follower* const each : all_) make_due(*each);
+    for (const auto& [number, each] : all_) make_due(*each);
 }
 
 void Followers::wake(const std::function<bool()>& is_time_over) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <set>
+#include <utility>
 
 #include "base/containers/sliding_queue.hpp"
 #include "client/stream_tails.hpp"
@@ -45,7 +46,10 @@ public:
     [[nodiscard]] std::size_t count_of_topic(std::string_view topic) const;
 
 private:
-    void remove(Follower& follower);
+    /// With the number of its creation, so that followers are woken in that order.
+    using Entry = std::pair<std::uint64_t, Follower*>;
+
+    void remove(Entry entry);
     void end_idle(Follower& follower);
     void make_due(Follower& follower);
     void announce_events(const control::LogItem::Event& run);
@@ -53,9 +57,10 @@ private:
     const std::uint64_t& next_;
     const StreamTails& tails_;
     SubscriberLosses& losses_;
-    std::set<Follower*> all_;
-    std::set<Follower*> of_changes_;  ///< Their filters pass other items than events and gaps.
-    TopicIndex<Follower*> by_topic_;
+    std::set<Entry> all_;
+    std::set<Entry> of_changes_;  ///< Their filters pass other items than events and gaps.
+    TopicIndex<Entry> by_topic_;
+    std::uint64_t added_ = 0;
     SlidingQueue<std::weak_ptr<Follower>> due_;
 };
 

@@ -1,8 +1,10 @@
 #include "api/json/json_value.hpp"
 
+#include <array>
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/parse.hpp>
 #include <fmt/core.h>
+#include <memory_resource>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,7 +34,7 @@ public:
     bool on_document_begin(boost::system::error_code&) { return true; }
     bool on_document_end(boost::system::error_code&) { return true; }
     bool on_object_begin(boost::system::error_code&) {
-        frames_.emplace_back();
+        frames_.push_back({std::pmr::set<std::string>(&arena_), {}});
         return true;
     }
     bool on_object_end(std::size_t, boost::system::error_code&) {
@@ -68,7 +70,7 @@ public:
 
 private:
     struct Frame {
-        std::set<std::string, std::less<>> keys;
+        std::pmr::set<std::string> keys;
         std::string current;
     };
 
@@ -81,7 +83,9 @@ private:
         return text;
     }
 
-    std::vector<Frame> frames_;
+    std::array<std::byte, 1024> room_{};  ///< So that a small message needs no allocation here.
+    std::pmr::monotonic_buffer_resource arena_{room_.data(), room_.size()};
+    std::pmr::vector<Frame> frames_{&arena_};
     std::string key_;
 };
 

@@ -133,7 +133,7 @@ void SocketSession::handle(PublishMessage message) {
     // A gossiperl overlay, which has no services, can refuse a whole batch for one of its topics.
     const bool is_alone = event.is_traced || !event.after.empty() ||
                           event.payload.size() > kSmallPayloadBytesMax ||
-                          !control_.services(overlay());
+                          (gathered_.empty() && !control_.services(overlay()));
     if (is_alone) publish_gathered();
     gathered_.push_back(std::move(message));
     if (is_alone) publish_gathered();
