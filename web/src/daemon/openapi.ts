@@ -411,6 +411,7 @@ export interface components {
             version: string;
             value?: string;
             value_base64?: string;
+            value_bytes?: number;
             writer?: string;
             expires_at_ms?: number;
             count?: number;
