@@ -118,7 +118,7 @@ TEST(Socket, bad_messages_are_answered_with_their_id_and_the_field) {
         {R"({"type":"publish","id":"x","topic":"t","payload":"","from":"now"})", "x", "from", 400},
         {R"({"type":"publish","id":7})", "", "id", 400},
         {R"({"type":"publish","id":")" + long_id + "\"}", "", "id", 422},
-        {R"({"type":"publish","id":"x","tpic":"t"})", "", "tpic", 400},
+        {R"({"type":"publish","id":"x","tpic":"t"})", "x", "tpic", 400},
     };
     for (const BadMessage& bad : table) {
         Bench bench;
@@ -152,14 +152,6 @@ TEST(Socket, each_message_needs_its_scope) {
     EXPECT_EQ(Socket(bench, reader).ask(publish).at("problem").at("status").as_int64(), 403);
     EXPECT_EQ(type_of(Socket(bench, publisher).ask(publish)), "published");
     EXPECT_EQ(Socket(bench, publisher).ask(subscribe).at("problem").at("status").as_int64(), 403);
-}
-
-TEST(Socket, the_refusal_of_a_misspelt_key_has_the_id_of_its_message) {
-    Bench bench;
-    const json::value answer =
-        Socket(bench).ask(R"({"type":"publish","id":"p","topic":"t","paylod":"x"})");
-    EXPECT_EQ(answer.at("id").as_string(), "p");
-    EXPECT_EQ(answer.at("problem").at("field").as_string(), "paylod");
 }
 
 TEST(Socket, an_id_is_subscribed_once) {
