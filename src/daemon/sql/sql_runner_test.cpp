@@ -63,8 +63,8 @@ TEST_F(SqlRunnerTest, a_statement_that_names_its_keys_gets_the_rows_of_a_scan) {
         "select count(*), (select value from state s where KEY = '1') from state",
         // Without its key this fails.
         "select abs(coalesce((select value from state s where KEY = '1'), -1 << 63))",
-        "with recursive c(k) as (select '1' union all select value from c, state s where KEY = k) "
-        "select k from c",
+        ("with recursive c(k) as (select '1' union all select value from c, state s where KEY = k) "
+         "select k from c"),
         numbers(kSqlNamedKeysMax), numbers(kSqlNamedKeysMax + 1)};
     for (const std::string& statement : statements) {
         const auto with = [&](const char* key) {
