@@ -132,15 +132,15 @@ public:
         Filter filter;
         std::function<void()> wake;          ///< May read, append, and create or destroy followers.
         std::shared_ptr<Backlog> backlog{};  ///< May be null.
-        bool has_sequences = false;          ///< It counts the events of all topics.
+        bool has_sequences = false;          ///< The reader counts the events of all topics.
 
         // The log writes the rest.
-        std::uint64_t offset = 0;  ///< It has read the items before, or need not read them.
+        std::uint64_t offset = 0;  ///< Earlier items are read, or need no reading.
         /// With sequences: the last event of each stream among the items that it need not read.
         /// The reader empties this list.
         std::vector<EventId> passed{};
         bool is_idle = false;
-        bool is_due = false;  ///< It waits for its `wake`.
+        bool is_due = false;  ///< The log has yet to call `wake`.
         std::weak_ptr<Follower> self{};
     };
 

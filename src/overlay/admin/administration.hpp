@@ -35,8 +35,8 @@ public:
     };
     /// The settings of the whole overlay (rollout.hpp) have changed, here or elsewhere.
     struct ConfigChanged {
-        std::uint64_t epoch = 0;    ///< Of the last roll-out.
-        RolloutStage stage{};       ///< Of the last roll-out.
+        std::uint64_t epoch = 0;    ///< The last roll-out's epoch.
+        RolloutStage stage{};       ///< The last roll-out's stage.
         std::uint64_t running = 0;  ///< The epoch that we run.
         bool is_refused = false;    ///< It contains settings that we do not know.
         bool is_overruled = false;  ///< It replaces one that was proposed here.

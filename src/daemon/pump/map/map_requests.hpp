@@ -49,7 +49,7 @@ public:
     /// Steps that pass entries of the shared map to `take`, until it returns false.
     control::LongTasks::Step map_reader(control::ListState wanted,
                                         std::function<bool(control::StateEntryView)> take);
-    /// The same for those of these keys that exist.
+    /// Steps that pass the entries of these keys to `take`. Missing keys are skipped.
     control::LongTasks::Step keys_reader(std::vector<std::string> keys,
                                          std::function<bool(control::StateEntryView)> take);
 
