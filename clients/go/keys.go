@@ -19,7 +19,7 @@ type FollowedKeys struct {
 	prefix   string
 	current  map[string]*Entry // Nil before the first values.
 	reported map[string]*Entry // What Changes last saw of the keys that were written since.
-	source   *stream           // It keeps the copy current.
+	source   *stream           // The stream that keeps the copy current.
 	problem  *RefusedError
 	saved    *savedCopy // Nil unless FollowSaved has made the copy.
 

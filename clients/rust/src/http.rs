@@ -141,7 +141,7 @@ impl Http {
         self.once_as(call, &json_or_text)
     }
 
-    /// It returns each status as `Refused`, also `UNKNOWN_OUTCOME`.
+    /// One attempt, which returns each error status as `Refused`, also `UNKNOWN_OUTCOME`.
     pub fn once_as<T>(&self, call: &Call, decode: Decode<T>) -> Result<T> {
         let result = self.open(call).and_then(|connection| self.finish(call, connection, decode));
         if let Err(Error::Unavailable { .. } | Error::Refused(Refusal { status: 401, .. })) = result

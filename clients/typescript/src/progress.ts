@@ -15,7 +15,7 @@ interface Reader {
 
 export class ProgressReports {
   #dueAt = Infinity; // This time stays in the past until the report has its answer.
-  #itemsPerClockRead = 1; // It doubles while the reader is quick.
+  #itemsPerClockRead = 1; // This count doubles while the reader is quick.
   #itemsUntilClockRead = 0;
   #clockReadAt = -Infinity;
   #turn?: Promise<void>;
