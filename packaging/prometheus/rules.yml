@@ -70,7 +70,7 @@ groups:
             label_replace(label_replace(
               label_replace(overlay_incident:grapevine_alert:heard, "id", "$1", "incident", "(.*)"),
               "service", "$1", "subject", "(.*)"),
-              "critical", "yes", "alert", "service_down|service_short|partition"))
+              "critical", "yes", "alert", "service_down|service_short|partition|group_at_risk"))
       # This rule reads its own last result. An alert stays, with its labels, while
       #   1. it is reported, even if daemons differ in the kind of a warning;
       #   2. its subject is listed as bad, unless it was critical and now has only a warning; or
@@ -119,6 +119,15 @@ groups:
         annotations:
           summary: "A part of the overlay {{ $labels.overlay }} is unreachable ({{ $labels.id }})"
           description: "Run `grapevine status` on both sides, and check the network between them."
+
+      - alert: GrapevineGroupAtRisk
+        expr: |
+          group by (overlay, group) (
+            label_replace(overlay_id:grapevine_alert:open{alert="group_at_risk"}, "group", "$1", "id", "group_at_risk:(.*)"))
+        labels: {severity: critical}
+        annotations:
+          summary: "The group {{ $labels.group }} has no worker, has a large backlog, or drops jobs"
+          description: "Start or repair its workers. `grapevine groups` shows them and the waiting jobs."
 
       - alert: GrapevineMemberDead
         expr: group by (overlay, id) (overlay_id:grapevine_alert:open{alert="member_dead"})

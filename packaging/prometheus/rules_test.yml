@@ -78,6 +78,26 @@ tests:
           - {labels: '{alertname="GrapevineInstancesBroken", service="web"}', value: 21}
           - {labels: '{alertname="GrapevineServiceShort", service="web"}', value: 5}
 
+  - name: a group pages once and apart from a service of its name, also while it is only listed
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="group_at_risk:mail", alert="group_at_risk", group="canary"}', values: 1x4 stale}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="group_at_risk:mail", alert="group_at_risk"}', values: 1x3 stale _ _ 1x2 stale}
+      - {series: 'grapevine_alert_since_seconds{instance="b", overlay="o", incident="group_at_risk:mail", alert="group_at_risk"}', values: 1x9 stale}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="group_at_risk:print", alert="group_at_risk"}', values: 1x1 stale}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="service_down:mail", alert="service_down", subject="mail"}', values: _ 1x2 stale}
+    promql_expr_test:
+      - expr: sum by (alertname, severity, service, group) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineGroupAtRisk", severity="critical", group="mail"}', value: 10}
+          - {labels: '{alertname="GrapevineGroupAtRisk", severity="critical", group="print"}', value: 2}
+          - {labels: '{alertname="GrapevineServiceDown", severity="critical", service="mail"}', value: 3}
+
   - name: an alert outlasts the restart of the only daemon
     interval: 1m
     input_series:

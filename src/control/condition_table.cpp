@@ -63,6 +63,23 @@ constexpr ConditionRule kConditionRules[] = {
      ConditionScope::overlay,
      "a renderer has not confirmed that its files have dropped an evicted host",
      "start or repair the renderer; if it is no longer used, this ends after a day"},
+    {ConditionKind::group_backlog, "group_backlog", Severity::error, ConditionScope::overlay,
+     "the unfinished jobs of a group fill half of its bytes",
+     "start more workers, or raise `retention_bytes`"},
+    {ConditionKind::group_dropping, "group_dropping", Severity::error, ConditionScope::overlay,
+     "in the last seven minutes this host has dropped jobs of a full group",
+     "start more workers, or raise `retention_bytes`"},
+    {ConditionKind::group_impaired, "group_impaired", Severity::warning, ConditionScope::overlay,
+     "a living member is too old for groups, or a group's topics are in `subscriber_topics`",
+     "upgrade that member, or remove the topics from the setting"},
+    {ConditionKind::group_job_failing, "group_job_failing", Severity::warning,
+     ConditionScope::overlay, "a job has failed 20 times",
+     "read the log of a worker; let it return normally to give the job up"},
+    {ConditionKind::group_job_slow, "group_job_slow", Severity::warning, ConditionScope::overlay,
+     "a worker on this host has had a job for an hour", "restart the worker, or give it a timeout"},
+    {ConditionKind::group_without_workers, "group_without_workers", Severity::error,
+     ConditionScope::overlay, "jobs wait, and their group has had no worker for two minutes",
+     "start a worker, or run `grapevine retire --group`"},
     {ConditionKind::history_crowded, "history_crowded", Severity::warning, ConditionScope::overlay,
      "this host, or the service in the subject, loses entries of the full history, and has"
      " added ten here in the last two minutes",
@@ -98,10 +115,10 @@ constexpr ConditionRule kConditionRules[] = {
      "rotation has chosen another",
      "rotate to it with `--key`, or take it out of the configuration"},
     {ConditionKind::keys_damaged, "keys_damaged", Severity::error, ConditionScope::overlay,
-     "keys of the shared map are damaged on this disk, and no other host has sent them",
+     "keys of the key-value store are damaged on this disk, and no other host has sent them",
      "check the disk; load a dump, or write or delete each"},
     {ConditionKind::keys_returned, "keys_returned", Severity::warning, ConditionScope::overlay,
-     "old keys of the shared map have arrived that may have been deleted",
+     "old keys of the key-value store have arrived that may have been deleted",
      "delete each, or write it again to keep it"},
     {ConditionKind::listener_waiting, "listener_waiting", Severity::warning, ConditionScope::daemon,
      "this host has none of the addresses of `dns.bind`, `consul.bind` or `xds.bind`; or another "
@@ -111,7 +128,7 @@ constexpr ConditionRule kConditionRules[] = {
      "this host has asked for missing services or keys for 10 seconds, and they do not arrive",
      "let the network carry packets of 1,280 bytes, or their fragments"},
     {ConditionKind::map_full, "map_full", Severity::error, ConditionScope::overlay,
-     "in the last 45 seconds a change of another host was dropped because the shared map "
+     "in the last 45 seconds a change of another host was dropped because the key-value store "
      "is full",
      "delete keys, or wipe a prefix"},
     {ConditionKind::member_flapping, "member_flapping", Severity::warning, ConditionScope::overlay,
@@ -220,9 +237,9 @@ constexpr ConditionRule kConditionRules[] = {
      "program listen there"},
     {ConditionKind::services_unpublished, "services_unpublished", Severity::error,
      ConditionScope::overlay,
-     "the shared map does not take the services of this host, so others see them as they "
+     "the key-value store does not take the services of this host, so others see them as they "
      "were",
-     "follow the cure in the text; if the map is full, delete keys"},
+     "follow the cure in the text; if the store is full, delete keys"},
     {ConditionKind::settings_differ, "settings_differ", Severity::warning, ConditionScope::overlay,
      "for 20 seconds, a setting that must be equal on all members has had another value on this "
      "host",
@@ -241,7 +258,7 @@ constexpr ConditionRule kConditionRules[] = {
      "some wait; only the libraries for Python, Node, Go and Java report that",
      "find it with `grapevine clients`, and restart it"},
     {ConditionKind::wipe_ahead, "wipe_ahead", Severity::error, ConditionScope::overlay,
-     "a wipe of the shared map is dated more than a minute ahead, so its keys cannot be "
+     "a wipe of the key-value store is dated more than a minute ahead, so its keys cannot be "
      "written",
      "set the clocks right, and repeat the wipe"},
     {ConditionKind::writes_refused, "writes_refused", Severity::error, ConditionScope::overlay,

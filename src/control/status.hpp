@@ -134,34 +134,44 @@ struct Consequence {
     friend bool operator==(const Consequence&, const Consequence&) = default;
 };
 
-/// The first three are critical.
+/// The numbers are stored, and their order means nothing.
 enum class AlertKind : std::uint8_t {
     service_down,
     service_short,
     partition,
     instances_broken,
     member_dead,
-    condition
+    condition,
+    group_at_risk
 };
-inline constexpr std::array<std::string_view, 6> kAlertKindNames = {
-    "service_down", "service_short", "partition", "instances_broken", "member_dead", "condition"};
+inline constexpr std::array<std::string_view, 7> kAlertKindNames = {
+    "service_down", "service_short", "partition",    "instances_broken",
+    "member_dead",  "condition",     "group_at_risk"};
+inline constexpr std::array kCriticalAlertKinds = {AlertKind::service_down,
+                                                   AlertKind::service_short, AlertKind::partition,
+                                                   AlertKind::group_at_risk};
 [[nodiscard]] constexpr std::string_view to_string(AlertKind kind) {
     return kAlertKindNames.at(static_cast<std::size_t>(kind));
+}
+[[nodiscard]] constexpr bool is_critical(AlertKind kind) {
+    return std::ranges::count(kCriticalAlertKinds, kind) > 0;
 }
 
 /// Somebody should be told of this. It does not change while it lasts.
 struct Alert {
     AlertKind kind = AlertKind::condition;
     std::string service{};
+    std::string group{};
     friend bool operator==(const Alert&, const Alert&) = default;
 };
 
-/// A service or a partition that is bad, and pages as critical if that lasts. It depends on no
-/// other service and on no incident.
+/// A service, a partition or a group of workers that is bad, and pages as critical if that lasts.
+/// The alert depends on no other service and on no incident.
 struct CriticalAlert {
-    std::string id;  ///< "service_down:web", "service_short:web", "zone:ams" or "isolated".
+    std::string id;  ///< Such as "service_down:web", "group_at_risk:mail" or "zone:ams".
     AlertKind kind = AlertKind::service_down;
     std::string service{};
+    std::string group{};
     std::string text{};
     std::int64_t since_ms = 0;
     bool is_due = false;
@@ -192,6 +202,8 @@ struct ProblemView {
     /// Those of `absorbed` that only follow from it, and could follow from another. Not in the API.
     std::vector<std::string> results{};
     bool rests_on_testimony = false;  ///< Then it is never a warning. Not in the API.
+    /// The group of workers that pages for this problem, in place of a warning. Not in the API.
+    std::string group_at_risk{};
     friend bool operator==(const ProblemView&, const ProblemView&) = default;
 };
 

@@ -12,6 +12,16 @@ namespace grapevine::status {
 
 using control::AlertKind;
 
+namespace {
+
+Duration waiting_time_of(AlertKind kind) {
+    // The conditions of a group begin only after a wait of their own.
+    if (kind == AlertKind::group_at_risk) return Duration::zero();
+    return kind == AlertKind::service_short ? kShortTime : kDownTime;
+}
+
+}  // namespace
+
 std::map<Alerts::Key, Alerts::Finding> Alerts::findings_of(const Tallies& tallies,
                                                            const control::StatusView& view) {
     std::map<Key, Finding> found;
@@ -39,6 +49,10 @@ std::map<Alerts::Key, Alerts::Finding> Alerts::findings_of(const Tallies& tallie
         if (problem.kind == control::ProblemKind::isolated ||
             problem.kind == control::ProblemKind::zone_unreachable)
             found[{AlertKind::partition, problem.id}] = {State::bad, problem.text};
+        if (const std::string& group = problem.group_at_risk; !group.empty() && !is_isolated) {
+            found[{AlertKind::group_at_risk, group}] = {
+                State::bad, fmt::format("the jobs of group {} are at risk", group)};
+        }
     }
     return found;
 }
@@ -78,7 +92,7 @@ void Alerts::follow_bad(const Key& key, Subject& subject, bool is_catching_up) {
         subject.is_firing = true;
     } else if (subject.last.state == State::bad && started_at_ != kNever && !is_catching_up &&
                !is_covered(key)) {
-        const Duration wait = key.kind == AlertKind::service_short ? kShortTime : kDownTime;
+        const Duration wait = waiting_time_of(key.kind);
         subject.is_firing = has_come(std::max(subject.bad_since + wait, started_at_ + kDownTime));
     }
 }
@@ -133,10 +147,12 @@ void Alerts::follow(Instant now, const Tallies& tallies, bool is_catching_up,
         }
         if (!subject.is_firing && state != State::bad) continue;
         const bool is_partition = key.kind == AlertKind::partition;
+        const bool is_group = key.kind == AlertKind::group_at_risk;
         view.alerts.push_back(
             {.id = is_partition ? key.name : fmt::format("{}:{}", to_string(key.kind), key.name),
              .kind = key.kind,
-             .service = is_partition ? "" : key.name,
+             .service = is_partition || is_group ? "" : key.name,
+             .group = is_group ? key.name : "",
              .text = subject.last.text,
              .since_ms = time_.ms_of(subject.bad_since),
              .is_due = subject.is_firing,
@@ -159,6 +175,7 @@ void Alerts::drop_calm(Instant now) {
 std::vector<StoredAlert> Alerts::stored() const {
     std::vector<StoredAlert> all;
     for (const auto& [key, subject] : subjects_) {
+        if (!is_storable(key.kind)) continue;
         const bool has_fired = subject.is_firing || subject.is_resumed;
         if ((has_fired || subject.last.state == State::bad) && all.size() < kAlertsMax)
             all.push_back({key.kind, key.name, time_.ms_of(subject.bad_since), has_fired});
@@ -168,7 +185,7 @@ std::vector<StoredAlert> Alerts::stored() const {
 
 void Alerts::check_invariants() const {
     for (const auto& [key, subject] : subjects_) {
-        assert(key.kind <= AlertKind::partition);
+        assert(is_critical(key.kind));
         assert(!subject.is_firing || !subject.is_resumed);
         assert(subject.bad_since <= subject.calm_since);
         assert(subject.last.state != State::bad || subject.calm_since == kNever);

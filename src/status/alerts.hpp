@@ -12,21 +12,24 @@
 
 namespace grapevine::status {
 
-/// Decides which services and partitions page as critical. Each *subject* is judged by itself, so
-/// an outage pages under its own name whatever else is going on. Incidents only explain.
+/// Decides which services, partitions and groups of workers page as critical. Each *subject* is
+/// judged by itself, so an outage pages under its own name whatever else is going on. Incidents
+/// only explain.
 ///
 ///     subject          is bad while                                          pages after
 ///     a service        no instance serves and one should, or a host testifies  kDownTime
 ///     its needs        fewer serve, are coming or are in maintenance           kShortTime
 ///     a partition      a zone is unreachable, or this host is isolated         kDownTime
+///     a group          a host reports as an error that its jobs are at risk    no wait
 ///
 /// Only the time in which a subject is bad counts, so the outages of a crash loop add up. An alert
 /// ends after kCalmTime, or after kRelapseTime if the subject had been good for that long before.
 ///
 /// What this host does not know changes nothing. While it is isolated, it ends no alert and raises
-/// none about the instances of others. It raises none in its first minute, or while it catches up.
-/// But an alert that turns out to be out of date then ends at once, because it was never true of
-/// the present. It holds at most one entry for each subject that was bad in the last minute.
+/// none about groups or the instances of others. It raises none in its first minute, or while it
+/// catches up. But an alert that turns out to be out of date then ends at once, because it was
+/// never true of the present. It holds at most one entry for each subject that was bad in the last
+/// minute.
 class Alerts {
 public:
     /// `time` outlives it.
@@ -42,6 +45,7 @@ public:
 
     /// When `follow` may have another result for the same input.
     [[nodiscard]] Instant deadline() const { return deadline_; }
+    /// Leaves out the alerts of groups: see `is_storable`.
     [[nodiscard]] std::vector<StoredAlert> stored() const;
     void check_invariants() const;
 
@@ -53,7 +57,7 @@ private:
     };
     struct Key {
         control::AlertKind kind = control::AlertKind::service_down;
-        std::string name;  ///< Of the service, or the id of the partition.
+        std::string name;  ///< The name of the service or group, or the id of the partition.
         friend auto operator<=>(const Key&, const Key&) = default;
     };
     struct Finding {

@@ -70,7 +70,7 @@ void fields(auto& coder, Of<History::Served> auto& served) {
     std::vector<StoredAlert> alerts = served.alerts.value_or(std::vector<StoredAlert>());
     coder.long_list("history.alerts", alerts, kAlertsMax, [&](auto& alert) {
         coder.fixed("alert.kind", alert.kind);
-        coder.require("alert.kind", alert.kind <= control::AlertKind::partition);
+        coder.require("alert.kind", is_storable(alert.kind));
         coder.sized("alert.name", alert.name, kNoCountMax);
         coder.fixed("alert.bad_since", alert.bad_since_ms);
         coder.flag("alert.is_firing", alert.is_firing);

@@ -33,6 +33,12 @@ struct StoredAlert {
     friend bool operator==(const StoredAlert&, const StoredAlert&) = default;
 };
 
+/// Whether a StoredAlert can have this kind. Release 0.8.0 refuses a row with any other.
+[[nodiscard]] constexpr bool is_storable(control::AlertKind kind) {
+    using enum control::AlertKind;
+    return kind == service_down || kind == service_short || kind == partition;
+}
+
 /// The history of one overlay: its entries in the order in which they were recorded, at most
 /// kHistoryBytesMax and kAgeMax of them. It holds them as the disk does, in the bucket
 /// `history/OVERLAY`:

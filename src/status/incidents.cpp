@@ -162,7 +162,8 @@ void Incidents::take_symptoms(Incident& incident) {
     next.is_due = before.is_due;
     limit_lists(next);
     incident.shown = std::move(next);
-    if (incident.shown.rests_on_testimony) incident.mild_ms = now_ms_;
+    if (incident.shown.rests_on_testimony || !incident.shown.group_at_risk.empty())
+        incident.mild_ms = now_ms_;
     const bool was_resumed = std::exchange(incident.is_resumed, false);
     if (std::exchange(incident.calm_ms, std::nullopt) && !was_resumed) incident.has_relapsed = true;
     incident.is_listed = true;
@@ -206,7 +207,8 @@ void Incidents::explain(std::vector<control::CriticalAlert>& alerts) {
         Incident* best = nullptr;
         std::tuple<bool, bool, bool> best_claim;
         for (Incident& each : incidents_) {
-            const bool fits = each.ids.contains(alert.id) || each.lacking.contains(alert.service);
+            const bool fits = each.ids.contains(alert.id) || each.lacking.contains(alert.service) ||
+                              (!alert.group.empty() && each.shown.group_at_risk == alert.group);
             const std::tuple claim(fits && !each.calm_ms, each.explained.contains(alert.id), fits);
             if (each.is_resumed || (!fits && !std::get<1>(claim)) || claim < best_claim) continue;
             best = &each;
@@ -216,7 +218,7 @@ void Incidents::explain(std::vector<control::CriticalAlert>& alerts) {
         explained[best].insert(alert.id);
         alert.incident = best->shown.id;
         if (!alert.is_due) continue;
-        best->shown.alerts.push_back({alert.kind, alert.service});
+        best->shown.alerts.push_back({alert.kind, alert.service, alert.group});
         best->is_listed = best->shown.is_due = true;
         best->mild_ms = now_ms_;
     }

@@ -13,8 +13,8 @@
 namespace grapevine::status {
 
 /// Gives each problem one identity from its first symptom to the recovery. An incident explains the
-/// critical alerts of its services, which Alerts has decided. One that lasts without any has a
-/// warning of its own. Status, metrics, handlers and the history all show what it has made.
+/// critical alerts of its services or its group, which Alerts has decided. One that lasts without
+/// any has a warning of its own. Status, metrics, handlers and the history all show the incidents.
 ///
 /// A problem continues an incident if they share the id of a symptom, or if it concerns a service
 /// that the incident has left short. An incident without symptoms lasts while the instances of such

@@ -583,6 +583,38 @@ void absorb_port_troubles(const Overview& overview, std::vector<ProblemView>& pr
     }
 }
 
+/// The conditions that put the jobs of a group at risk become one problem, if any host reports one
+/// of them as an error. Hosts can differ on whether the group's first hour is over.
+void merge_group_risks(const Overview& overview, std::vector<ProblemView>& problems) {
+    using enum control::ConditionKind;
+    constexpr std::array kCauseFirst = {group_without_workers, group_dropping, group_backlog};
+    std::set<std::string> groups;
+    for (const HostView& host : overview.hosts) {
+        if (!host.is_present()) continue;
+        for (const control::Condition& each : host.bulletin.conditions) {
+            if (each.severity == Severity::error && std::ranges::count(kCauseFirst, each.kind) > 0)
+                groups.insert(each.subject);
+        }
+    }
+    for (const std::string& group : groups) {
+        ProblemView risk;
+        for (const control::ConditionKind kind : kCauseFirst) {
+            const std::string id = id_of({kind, {.item = group}, "", ""});
+            const auto symptom = std::ranges::find(problems, id, &ProblemView::id);
+            if (symptom == problems.end()) continue;
+            if (risk.id.empty()) {
+                risk = std::move(*symptom);
+            } else {
+                absorb(risk, std::move(*symptom));
+            }
+            problems.erase(symptom);
+        }
+        risk.severity = Severity::error;
+        risk.group_at_risk = group;
+        problems.push_back(std::move(risk));
+    }
+}
+
 void add_conditions(const Overview& overview, std::vector<ProblemView>& problems) {
     struct Group {
         const control::Condition* oldest = nullptr;
@@ -729,6 +761,7 @@ control::StatusView find_problems(const Overview& overview, const Tallies& talli
     for (ProblemView& problem : view.problems) complete(problem);
     absorb_results(overview, last_change, view.problems);
     absorb_port_troubles(overview, view.problems);
+    merge_group_risks(overview, view.problems);
     view.drains = drains_of(overview);
     view.services.reserve(tallies.size());
     for (const auto& [name, tally] : tallies) {

@@ -404,7 +404,7 @@ struct IncidentsTest : ProblemsTest {
             }
             for (const control::ProblemView& problem : shown.problems) {
                 for (const control::Alert& alert : problem.alerts) {
-                    if (alert.kind > control::AlertKind::partition)
+                    if (!is_critical(alert.kind))
                         next.insert(fmt::format("{} {}", to_string(alert.kind), problem.id));
                 }
             }
@@ -1019,6 +1019,145 @@ TEST_F(IncidentsTest, an_unasked_loss_of_an_instance_never_improves_the_verdict)
             ASSERT_GE(after, std::exchange(before, after)) << "step " << step << ", loss " << how;
         }
     });
+}
+
+// -- Groups of workers --
+
+struct GroupAlertsTest : IncidentsTest {
+    using enum control::ConditionKind;
+
+    void report(std::uint64_t number, control::ConditionKind kind,
+                Severity severity = Severity::error, const std::string& group = "mail") {
+        host(number)
+            .bulletin.conditions
+            .emplace_back(kind, control::ConditionPlace{.item = group}, "why", "cure", now_ms)
+            .severity = severity;
+    }
+    void withdraw(std::uint64_t number) { host(number).bulletin.conditions.clear(); }
+};
+
+TEST_F(GroupAlertsTest, each_risk_pages_at_once_and_ends_after_the_calm) {
+    for (const auto kind : {group_without_workers, group_backlog, group_dropping}) {
+        report(2, kind);
+        pass(1);
+        EXPECT_EQ(std::exchange(pages, {}), Texts{"+group_at_risk:mail"});
+        EXPECT_EQ(shown.alerts.at(0).incident, shown.problems.at(0).id);
+        EXPECT_EQ(shown.problems.at(0).alerts,
+                  (std::vector<control::Alert>{{control::AlertKind::group_at_risk, "", "mail"}}));
+        withdraw(2);
+        pass(10);
+        EXPECT_EQ(pages, Texts{});
+        pass(1);
+        EXPECT_EQ(std::exchange(pages, {}), Texts{"-group_at_risk:mail"});
+        pass(60);
+    }
+}
+
+TEST_F(GroupAlertsTest, changing_conditions_and_reporters_are_one_page_and_no_warning) {
+    report(2, group_backlog);
+    pass(400);
+    report(3, group_without_workers);
+    report(3, group_dropping);
+    pass(400);
+    ASSERT_EQ(shown.problems.size(), 1U);
+    EXPECT_EQ(shown.problems[0].text, "group_without_workers on h3: mail");
+    EXPECT_EQ(shown.problems[0].consequences.size(), 2U);
+    withdraw(2);
+    withdraw(3);
+    pass(9);
+    report(4, group_dropping);
+    pass(400);
+    EXPECT_EQ(pages, Texts{"+group_at_risk:mail"});
+}
+
+TEST_F(GroupAlertsTest, one_error_among_older_warnings_pages) {
+    report(2, group_without_workers, Severity::warning);
+    report(2, group_backlog, Severity::warning);
+    pass(100);
+    report(3, group_backlog);
+    pass(400);
+    EXPECT_EQ(pages, Texts{"+group_at_risk:mail"});
+    EXPECT_EQ(shown.problems.at(0).severity, Severity::error);
+}
+
+TEST_F(GroupAlertsTest, a_new_group_only_warns_and_pages_when_its_first_hour_is_over) {
+    report(2, group_backlog, Severity::warning);
+    pass(300);
+    EXPECT_EQ(pages, Texts{});
+    pass(1);
+    EXPECT_EQ(std::exchange(pages, {}), Texts{"+condition condition:group_backlog:mail"});
+    host(2).bulletin.conditions.at(0).severity = Severity::error;
+    pass(400);
+    EXPECT_EQ(pages, Texts{"+group_at_risk:mail"}) << "the end of the warning would be false";
+}
+
+TEST_F(GroupAlertsTest, a_page_hides_no_other_group_and_no_other_condition) {
+    report(2, group_backlog);
+    report(2, group_job_failing, Severity::warning);
+    report(2, group_backlog, Severity::error, "print");
+    report(2, group_backlog, Severity::warning, "typo");
+    pass(400);
+    EXPECT_EQ(pages, (Texts{"+group_at_risk:mail", "+group_at_risk:print",
+                            "+condition condition:group_backlog:typo",
+                            "+condition condition:group_job_failing:mail"}));
+}
+
+TEST_F(GroupAlertsTest, a_service_of_the_same_name_has_its_own_alert_and_incident) {
+    report(2, group_backlog);
+    add(3, "mail", NoteKind::crashed, now_ms);
+    pass(400);
+    EXPECT_EQ(std::exchange(pages, {}), (Texts{"+group_at_risk:mail", "+service_down:mail"}));
+    const auto subject = [&](std::size_t index) {
+        const control::CriticalAlert& alert = shown.alerts.at(index);
+        return Texts{alert.group, alert.service, alert.incident};
+    };
+    EXPECT_EQ(subject(0), (Texts{"mail", "", "condition:group_backlog:mail"}));
+    EXPECT_EQ(subject(1), (Texts{"", "mail", "crashed:mail"}));
+    repair(3, "mail");
+    pass(100);
+    EXPECT_EQ(pages, Texts{"-service_down:mail"});
+}
+
+TEST_F(GroupAlertsTest, the_report_of_a_dead_host_does_not_page) {
+    report(2, group_backlog);
+    kill(2);
+    pass(100);
+    EXPECT_EQ(pages, Texts{});
+}
+
+TEST_F(GroupAlertsTest, an_isolated_host_neither_raises_nor_ends_one) {
+    report(2, group_backlog);
+    pass(1);
+    kill(2);
+    kill(9);
+    report(1, group_without_workers, Severity::error, "print");
+    pass(400);
+    EXPECT_EQ(pages, (Texts{"+group_at_risk:mail", "+isolated"}));
+}
+
+TEST_F(GroupAlertsTest, a_daemon_that_catches_up_raises_none) {
+    report(2, group_backlog);
+    is_catching_up = true;
+    pass(5);
+    EXPECT_EQ(pages, Texts{});
+    is_catching_up = false;
+    pass(1);
+    EXPECT_EQ(pages, Texts{"+group_at_risk:mail"});
+}
+
+TEST_F(GroupAlertsTest, a_restarted_daemon_lists_the_alert_at_once_and_raises_it_after_a_minute) {
+    report(2, group_backlog);
+    pass(400);
+    EXPECT_TRUE(alerts.stored().empty()) << "0.8.0 would refuse the row";
+    const control::ProblemView open = shown.problems.at(0);
+    restart();
+    incidents.resume(now_ms, open.id, "", open.since_ms);
+    pass(60);
+    // Prometheus and the webhook keep an alert open while it is listed.
+    EXPECT_EQ(shown.alerts.at(0).id, "group_at_risk:mail");
+    EXPECT_TRUE(firing.empty());
+    pass(1);
+    EXPECT_EQ(firing, std::set<std::string>{"group_at_risk:mail"});
 }
 
 }  // namespace

@@ -32,15 +32,20 @@ void add_fields(AnswerFields& to, const control::Consequence& consequence) {
 void add_fields(AnswerFields& to, const control::Alert& alert) {
     to.name("Alert");
     to.add("kind", alert.kind,
-           {.about = "The first three are critical.", .one_of = control::kAlertKindNames});
+           {.about = "The kinds that a CriticalAlert can have are critical.",
+            .one_of = control::kAlertKindNames});
     to.add_optional("service", alert.service);
+    to.add_optional("group", alert.group);
 }
 
 void add_fields(AnswerFields& to, const control::CriticalAlert& alert) {
-    to.name("CriticalAlert", "A service or a partition that pages if it stays bad.");
+    to.name("CriticalAlert",
+            "A service, partition or group of workers that pages if it stays bad.");
     to.add("id", alert.id, {"Such as service_down:web."});
-    to.add("kind", alert.kind, {.one_of = {"service_down", "service_short", "partition"}});
+    to.add("kind", alert.kind,
+           {.one_of = {"service_down", "service_short", "partition", "group_at_risk"}});
     to.add_optional("service", alert.service);
+    to.add_optional("group", alert.group);
     to.add("text", alert.text);
     to.add("since_ms", alert.since_ms);
     to.add("is_due", alert.is_due, {"It has lasted long enough, and pages."});

@@ -19,7 +19,8 @@ std::string id_of_row(const json::value& row) {
 /// It has the fields of a problem. Those that an alert lacks are from its `incident`, or null.
 json::object row_of_alert(const json::value& alert, const json::value& incident) {
     json::object row{{"severity", "error"}, {"is_due", true}, {"is_critical", true}};
-    for (const char* key : {"id", "text", "since_ms", "service"}) row[key] = value_at(alert, key);
+    for (const char* key : {"id", "text", "since_ms", "service", "group"})
+        row[key] = value_at(alert, key);
     for (const char* key : {"kind", "reason", "cure", "zone", "condition"})
         row[key] = value_at(incident, key);
     for (const char* key : {"consequences", "absorbed"}) row[key] = items_at(incident, key);
@@ -32,10 +33,9 @@ json::object row_of_alert(const json::value& alert, const json::value& incident)
 }  // namespace
 
 bool is_critical_alert(const json::value& alert) {
-    using enum control::AlertKind;
     const std::string kind = string_at(alert, "kind");
-    return kind == to_string(service_down) || kind == to_string(service_short) ||
-           kind == to_string(partition);
+    return std::ranges::any_of(control::kCriticalAlertKinds,
+                               [&](control::AlertKind each) { return to_string(each) == kind; });
 }
 
 DueList::DueList(const json::value& status, const std::map<std::string, json::value>& problems)

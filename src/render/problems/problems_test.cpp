@@ -308,6 +308,21 @@ TEST(DueList, is_shared_without_texts_or_not_at_all_if_it_is_too_large) {
     EXPECT_EQ(shared(1000, 10), "");
 }
 
+TEST(DueList, has_one_critical_row_for_a_group_at_risk) {
+    const json::value status = json_or_null(R"({
+        "problems": [{"id": "backlog", "cure": "start more workers", "is_due": true,
+                      "alerts": [{"kind": "group_at_risk", "group": "mail"}]}],
+        "alerts": [{"id": "group_at_risk:mail", "kind": "group_at_risk", "group": "mail",
+                    "is_due": true, "incident": "backlog"}]})");
+    const DueList list(status, {{"backlog", status.at("problems").at(0)}});
+    ASSERT_EQ(list.rows().size(), 1U);
+    const json::value& row = *list.rows().front();
+    EXPECT_TRUE(truth_at(row, "is_critical"));
+    EXPECT_EQ(string_at(row, "group"), "mail");
+    EXPECT_TRUE(row.at("service").is_null());
+    EXPECT_EQ(string_at(row, "cure"), "start more workers");
+}
+
 TEST(DueList, keeps_a_limited_number_of_rows) {
     json::array reported;
     for (std::size_t index = 0; index <= kAlertsMax; ++index)
