@@ -120,6 +120,7 @@ std::span<const Route> routes() {
         add("services", reader_routes());
         add("status", status_routes());
         add("sessions", session_routes());
+        add("groups", group_routes());
         add("answers", answer_routes());
         add("queries", query_routes());
         add("keys", keys_routes());

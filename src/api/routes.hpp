@@ -165,6 +165,7 @@ Routes local_service_routes();
 Routes reader_routes();
 Routes status_routes();
 Routes session_routes();
+Routes group_routes();
 Routes answer_routes();
 Routes query_routes();
 Routes keys_routes();

@@ -109,6 +109,10 @@ const std::vector<Example> kExamples = {
     {"putRegistration", "/v1/overlays/a/sessions/ID/registrations/1", R"({"name":"web"})"},
     {"putHandler", "/v1/overlays/a/sessions/ID/handlers/1", R"({"name":"disk"})"},
     {"putWill", "/v1/overlays/a/sessions/ID/wills/1", R"({"topic":"t","payload":"gone"})"},
+    {"putWorker", "/v1/overlays/a/sessions/ID/workers/1", R"({"topic":"t","group":"mailers"})"},
+    {"answerJobs", "/v1/overlays/a/sessions/ID/workers/1/answers", R"({"done":[]})"},
+    {"listGroups", "/v1/overlays/a/groups", ""},
+    {"retireGroup", "/v1/overlays/a/groups/mailers", ""},
     {"erasePart", "/v1/overlays/a/sessions/ID/parts/1", ""},
     {"runSql", "/v1/overlays/a/sql", R"({"sql":"select 1"})"},
     {"listAggregates", "/v1/overlays/a/aggregates", ""},
@@ -192,6 +196,12 @@ std::shared_ptr<FakeExchange> ask_as(Bench& bench, std::string token, const Rout
             request.target.replace(
                 at + 1, 2, json::parse(stream->text.substr(6)).at("id").as_string().c_str());
         }
+    }
+    if (route.operation == "answerJobs") {
+        auto refusal = std::exchange(bench.control.refusal, {});
+        bench.ask_as(token, "PUT", request.target.substr(0, request.target.rfind('/')),
+                     R"({"topic":"t","group":"mailers"})");
+        bench.control.refusal = std::move(refusal);
     }
     // Over the net, so that /metrics is not open.
     request.peer_is_loopback = false;

@@ -82,6 +82,10 @@ enum class Mutant : std::uint8_t {
     void_before_grants,    ///< Admission: void passes before their hosts are confirmed.
     forget_passes,         ///< Admission: forget the valid pass of a host that is away.
     copy_keeps_identity,   ///< Admission: of two twins, the one that started first keeps it.
+    finish_lacked_job,     ///< Groups: a holder counts a job that it lacks as finished.
+    inherit_at_once,       ///< Groups: take the jobs of a host as soon as it is gone.
+    begin_unsynced,        ///< Groups: a new owner begins jobs without asking the others.
+    keep_jobs_at_stop,     ///< Groups: a clean stop hands nothing over.
     old_reforward,         ///< Old protocol: pass messages of one daemon on to the others.
     old_ask_for_events,    ///< Old protocol: subscribe to member events at other daemons.
     old_forget_ids,        ///< Old protocol: every copy of a message is a new message.

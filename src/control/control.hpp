@@ -103,6 +103,15 @@ public:
     virtual void read_key(const std::string& overlay, const std::string& key,
                           const std::string& elements_after, Reply<StateEntryView> reply);
 
+    /// A number that no other worker of this daemon has had.
+    [[nodiscard]] std::uint64_t next_worker() { return ++last_worker_; }
+    /// Puts `OverlayGroups::put_worker` in that way. `take` is called on the thread of the API.
+    void put_worker(const std::string& overlay, std::uint64_t worker, WorkerSpec spec,
+                    JobTaker take, Reply<void> reply);
+    /// Puts `OverlayGroups::answer_jobs` in that way.
+    virtual void answer_jobs(const std::string& overlay, std::uint64_t worker, JobAnswers answers,
+                             Reply<void> reply);
+
     /// Refused (unavailable) while a running overlay has not found the members of its `wait_for`.
     /// Then nothing may be answered that speaks for the whole overlay.
     [[nodiscard]] virtual Outcome<void> check_view(const std::string& overlay) = 0;
@@ -139,6 +148,9 @@ protected:
         std::function<void(std::move_only_function<void()>)> home;
     };
     [[nodiscard]] virtual Outcome<Passage> reach(const std::string& overlay) = 0;
+
+private:
+    std::uint64_t last_worker_ = 0;
 };
 
 /// A reply for the thread of an overlay. What `reply` holds is used and destroyed on the thread of
@@ -176,6 +188,8 @@ Outcome<On*> part_of(Overlay& overlay) {
         if (overlay.native()) found = &overlay.native()->map();
     } else if constexpr (std::is_same_v<On, OverlayQueries>) {
         if (overlay.native()) found = &overlay.native()->queries();
+    } else if constexpr (std::is_same_v<On, OverlayGroups>) {
+        if (overlay.native()) found = &overlay.native()->groups();
     } else {
         if (overlay.native()) found = &overlay.native()->admin();
     }

@@ -17,6 +17,7 @@
 #include "control/estimate.hpp"
 #include "control/event_id.hpp"
 #include "control/gossiperl.hpp"
+#include "control/groups.hpp"
 #include "control/keys.hpp"
 #include "control/operator.hpp"
 #include "control/rollout.hpp"
@@ -163,6 +164,7 @@ public:
     [[nodiscard]] virtual OverlayMap& map() = 0;
     [[nodiscard]] virtual OverlayQueries& queries() = 0;
     [[nodiscard]] virtual OverlayAdmin& admin() = 0;
+    [[nodiscard]] virtual OverlayGroups& groups() = 0;
 
     // -- Records of members --
     [[nodiscard]] virtual Outcome<RecordView> record(const std::string& member) const = 0;

@@ -8,6 +8,7 @@
 
 #include "base/endpoint.hpp"
 #include "control/conditions.hpp"
+#include "control/groups.hpp"
 #include "control/members.hpp"
 #include "control/overlay_spec.hpp"
 
@@ -145,6 +146,7 @@ struct OverlayView {
     std::optional<PressureView> pressure;  ///< Nothing while all members keep up.
     std::vector<std::pair<std::string, std::uint64_t>> counters;  ///< By name, as in /metrics.
     std::vector<SettingView> settings{};
+    std::vector<GroupView> groups{};  ///< For the metrics.
 };
 
 /// Whether the programs of one overlay can work on this host.

@@ -290,7 +290,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     if (now < map_full_until_) {
         present.push_back({control::ConditionKind::map_full,
                            {overlay.settings().name},
-                           "the shared map is full, so changes of other hosts are dropped",
+                           "the key-value store is full, so changes of other hosts are dropped",
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }
     std::ranges::move(map_conditions(overlay.settings().name, overlay.node().state()),
@@ -313,6 +313,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     add_flood(now, overlay, present);
     add_hold_up(now, overlay, present);
     add_loss(now, overlay, present);
+    groups_.add_conditions(now, overlay, present);
     std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     std::ranges::move(admission_conditions(overlay, now), std::back_inserter(present));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "control/views.hpp"
+#include "overlay/group_reports.hpp"
 #include "overlay/overlay.hpp"
 
 // Explains to users why joining does not work, on both sides.
@@ -55,6 +56,7 @@ private:
     bool had_any_ = false;
     std::uint64_t dropped_cells_ = 0;
     Instant map_full_until_{};
+    GroupWatch groups_;
 };
 
 }  // namespace grapevine::overlay

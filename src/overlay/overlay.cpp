@@ -64,7 +64,7 @@ wire::MemberRecord first_record(const Settings& settings, const crypto::Identity
     record.incarnation = start.image.incarnation.next();
     record.boot = start.boot;
     record.protocol_min = native::kProtocolMin;
-    record.protocol_max = native::kProtocolMax;
+    record.protocol_max = wire::kGroupsProtocol;
     record.addresses = settings.addresses;
     record.name = settings.member_name;
     record.labels = settings.labels;

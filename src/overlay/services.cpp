@@ -183,17 +183,19 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
     });
     if (!members.empty()) {
         add(control::ConditionKind::writes_refused,
-            fmt::format("changes of services and of the shared map from '{}' are refused, because "
-                        "they are dated ahead",
-                        name_of(members.front())),
+            fmt::format(
+                "changes of services and of the key-value store from '{}' are refused, because "
+                "they are dated ahead",
+                name_of(members.front())),
             "set the clocks right");
     }
     if (const auto date = node.state().wipe_ahead()) {
         const auto now_ms = static_cast<std::int64_t>(node.moment(now).unix_ms);
         add(control::ConditionKind::wipe_ahead,
-            fmt::format("a wipe of the shared map is dated {} the time here, so its keys cannot be "
-                        "written",
-                        distance_text(protocol::wall_of(*date).unix_ms - now_ms)),
+            fmt::format(
+                "a wipe of the key-value store is dated {} the time here, so its keys cannot be "
+                "written",
+                distance_text(protocol::wall_of(*date).unix_ms - now_ms)),
             "set the clocks right; then repeat the wipe, which replaces its date");
     }
     return found;

@@ -43,6 +43,10 @@ public:
         own_streams_.restore(now, text);
         if (!own_streams_.is_empty() && cached_peers > 0) events_.await_own_past(now);
     }
+    /// `observer` sees each run that is delivered, and must give the bus no input.
+    void on_delivery(std::function<void(Instant, const Run&)> observer) {
+        on_delivery_ = std::move(observer);
+    }
     void configure(Instant now, const ProtocolConfig& config);
     /// Our streams begin again in this epoch.
     void begin_epoch(Epoch epoch);
@@ -129,6 +133,7 @@ private:
             [&](Events::Send& send) { packer_.add(send.to, std::move(send.section)); },
             [&](Events::Deliver& deliver) {
                 moved(now, deliver.run->stream);
+                if (on_delivery_) on_delivery_(now, *deliver.run);
                 outbox.push(std::move(deliver));
             },
             [&](Events::Gap& gap) {
@@ -166,6 +171,7 @@ private:
     Epoch epoch_;
     bool has_left_ = false;
     std::optional<Persist> persist_;
+    std::function<void(Instant, const Run&)> on_delivery_;
     Events events_;
     OwnStreams own_streams_;
     Channels channels_;

@@ -44,9 +44,9 @@ int rank_of(const wire::Section& section) {
                    T>(const T&) { return kEventsRank; },
             []<OneOf<wire::Question, wire::AnswerPart, wire::StateHello, wire::AggregateStep> T>(
                 const T&) { return 4; },
-            []<OneOf<wire::StateRanges, wire::StateWant, wire::StateCells> T>(const T&) {
-                return 5;
-            },
+            []<OneOf<wire::StateRanges, wire::StateWant, wire::StateCells, wire::JobNote,
+                     wire::JobRequest, wire::JobPart>
+                   T>(const T&) { return 5; },
         },
         section);
 }
@@ -129,12 +129,14 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       aggregates_(
           self.member, membership_, config.rumor_interval,
           [this](std::string_view key) { return own_number(key); }, mix64(seed + 1)),
+      groups_({membership_, bus_, packer_, config_}, records_, state_, clock_, mix64(seed + 3)),
       born_as_(self.incarnation),
       next_reconnect_(Instant{} + config.reconnect_interval) {
     sync_.refresh_entry(self.member);
     place(self);
     seat(Instant{}, *membership_.find(self.member), MemberChange::Kind::joined);
     state_events_.ask_presence([this](MemberId member) { return membership_.is_peer(member); });
+    bus_.on_delivery([this](Instant now, const Run& run) { groups_.handle(now, run); });
     settle_zones(Instant{}, {});
 }
 
@@ -209,6 +211,7 @@ void Node::advance(Instant now) {
     if (is_state_told()) advance(state_events_, now);
     advance(gather_, now);
     advance(aggregates_, now);
+    advance(groups_, now);
     if (sync_.advance(now)) {
         for (const MemberId peer : zones_.pick(random_, 1)) sync_.begin(now, peer);
     }
@@ -275,6 +278,7 @@ void Node::leave(Instant now, wire::Absence absence) {
     state_.send_batch();
     bus_.events().push_gathered();
     settle(now);
+    groups_.hand_over(now);
     bus_.leave(now);
     has_left_ = true;
     membership_.leave(now, absence);
@@ -292,7 +296,7 @@ Instant Node::deadline() const {
 
 Instant Node::fast_deadline() const {
     return std::min({telling_.deadline(), connectivity_.deadline(), rumors_.deadline(),
-                     bus_.deadline(), clock_.clocks().deadline()});
+                     bus_.deadline(), clock_.clocks().deadline(), groups_.deadline()});
 }
 
 Instant Node::slow_deadline() const {
@@ -315,6 +319,7 @@ void Node::check_invariants() const {
     gather_.check_invariants();
     notices_.check_invariants();
     aggregates_.check_invariants();
+    groups_.check_invariants();
     assert(packer_.is_empty());
     assert(!slow_deadline_ || *slow_deadline_ == slow_deadline());
 }
@@ -436,6 +441,9 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
             [&]<OneOf<wire::StateHello, wire::StateRanges, wire::StateWant, wire::StateCells> T>(
                 const T& part) { state_.handle(moment(now), from, part); },
             [&](const wire::NoticeDigest& digest) { sync_.handle_notices(from, digest); },
+            [&]<OneOf<wire::JobNote, wire::JobRequest, wire::JobPart> T>(const T& message) {
+                groups_.handle(now, from, message);
+            },
             [&](const wire::AggregateStep& step) { aggregates_.handle(now, from, step); },
             [&]<OneOf<wire::EventFragment, wire::EventFrontier, wire::EventRequest, wire::EventLink,
                       wire::EventPressure, wire::EventFeedback, wire::EventPull>

@@ -23,6 +23,7 @@
 #include "protocol/detection/connectivity.hpp"
 #include "protocol/detection/detector.hpp"
 #include "protocol/event_bus.hpp"
+#include "protocol/groups/groups.hpp"
 #include "protocol/input.hpp"
 #include "protocol/machine.hpp"
 #include "protocol/map/map.hpp"
@@ -94,7 +95,7 @@ public:
                      Settled, RecordChanged, Deliver, Gap, Gathered, PathChanged, Answered, Asked,
                      Estimated, PersistState, StateChanged, StateReloaded, WantCopy, PersistNotice,
                      NoticeTaken, PersistStreams, StreamMark, OpenConnection, SendOnConnection,
-                     CloseConnection, FeedOutrun>;
+                     CloseConnection, FeedOutrun, Assignment>;
 
     struct Counters {
         std::uint64_t sections_received = 0;
@@ -183,6 +184,7 @@ public:
     InputTo<Gather> gather(Instant now) { return {gather_, *this, now}; }
     InputTo<Notices> notices(Instant now) { return {notices_, *this, now}; }
     InputTo<Aggregates> aggregates(Instant now) { return {aggregates_, *this, now}; }
+    InputTo<Groups> groups(Instant now) { return {groups_, *this, now}; }
     /// For calls that cause no action, such as `WallClock::set` and `EventBus::publish_at`.
     [[nodiscard]] WallClock& clock() { return clock_; }
     [[nodiscard]] EventBus& bus() { return bus_; }
@@ -214,6 +216,7 @@ public:
     [[nodiscard]] const Notices& notices() const { return notices_; }
     [[nodiscard]] const AntiEntropy& sync() const { return sync_; }
     [[nodiscard]] const Aggregates& aggregates() const { return aggregates_; }
+    [[nodiscard]] const Groups& groups() const { return groups_; }
     void check_invariants() const;
 
 private:
@@ -345,6 +348,7 @@ private:
     Notices notices_;
     AntiEntropy sync_{config_, membership_, records_, notices_, connectivity_, packer_, random_};
     Aggregates aggregates_;
+    Groups groups_;
     /// Questions about our reachability that wait for the end of examinations.
     std::vector<ReachDebt> reach_debts_;
     Counters counters_;

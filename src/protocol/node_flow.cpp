@@ -191,6 +191,7 @@ bool Node::settle_records(Instant now, Origin origin) {
 void Node::follow_record(Instant now, Origin origin, Records::Changed& changed) {
     sync_.refresh_entry(changed.member);
     bus_.follow_record(now, changed);
+    groups_.follow_record(changed.member);
     if (is_worth_telling(origin))
         rumors_.add(now, {RumorKey::Kind::state, changed.member}, origin.from);
     const Record* record = records_.find(changed.member);
@@ -236,6 +237,8 @@ void Node::finish(Instant now) {
 
 void Node::finish_events(Instant now) {
     settle(now);
+    groups_.settle(now);
+    while (auto job = groups_.poll()) outbox_.push(*std::move(job));
     const bool is_anybody_in_doubt = membership_.suspect_count() > 0 || detector_->is_confirming();
     telling_.advance(now, is_anybody_in_doubt, [this] {
         return Settled{membership_.alive_count(), membership_.fingerprint()};

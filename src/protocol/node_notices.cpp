@@ -54,6 +54,7 @@ void Node::obey_wipe(Instant now, const WipeOrder& order) {
     if (order.part == kEventsPart) {
         bus_.events().wipe(wall_of(order.before));
         bus_.channels().wipe(wall_of(order.before));
+        groups_.wipe(now, wall_of(order.before));
     }
 }
 

@@ -64,6 +64,15 @@ bool Node::settle_state(Instant now) {
                     [&](SharedMap::DatedAhead& ahead) {
                         if (clock_.zero_us() != 0) clock_.clocks().doubt(now, ahead.from);
                     },
+                    [&](SharedMap::Changed& changed) {
+                        if (std::ranges::any_of(changed.keys, Groups::is_own_key))
+                            groups_.read_definitions(now);
+                        outbox_.push(std::move(changed));
+                    },
+                    [&](const SharedMap::Reloaded& reloaded) {
+                        groups_.read_definitions(now);
+                        outbox_.push(reloaded);
+                    },
                     [&](auto& other) { outbox_.push(std::move(other)); },
                 });
     is_busy |= drain(state_events_,

@@ -201,7 +201,7 @@ Outcome<void> Feed::step() {
     if (const auto ended = stream_->result()) return std::unexpected(ended->error());
     if (stage_ == Stage::opening || context_.view.count(Kind::keys) <= kKeysReadMax) return {};
     return refuse(Refusal::Code::over_limit,
-                  fmt::format("more than {} keys of the shared map are read", kKeysReadMax),
+                  fmt::format("more than {} keys of the key-value store are read", kKeysReadMax),
                   "use longer prefixes");
 }
 

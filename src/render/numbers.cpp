@@ -101,7 +101,7 @@ Outcome<Claims> claims_for(Context& context, const std::string& series,
         state = {ledger.fingerprint, now};
     } else if (now >= state.claim_at && context.reports.is_failing()) {
         return refuse(Refusal::Code::invalid,
-                      fmt::format("cannot write numbers of '{}' to the shared map", series),
+                      fmt::format("cannot write numbers of '{}' to the key-value store", series),
                       "the renderer's log says why; its token needs the scope publish");
     }
     return refuse(Refusal::Code::busy, "numbers are being assigned", "wait");

@@ -429,6 +429,79 @@ struct AnswerPart {
     friend bool operator==(const AnswerPart&, const AnswerPart&) = default;
 };
 
+// -- Groups of workers (protocol/groups/group.hpp). Only for members with kGroupsProtocol --
+
+inline constexpr std::uint8_t kGroupsProtocol = 2;
+
+/// A hash of the name and the pattern of a group.
+using GroupId = Strong<struct GroupIdTag, std::uint32_t>;
+
+/// The host that may move a job, or begin the jobs of a stream. The greater row wins.
+struct JobRow {
+    std::uint32_t turn = 0;  ///< Rises with each move.
+    MemberId holder;
+    std::uint32_t failures = 0;
+    bool is_resting = false;  ///< The job takes no slot, and waits to be placed again.
+    friend auto operator<=>(const JobRow&, const JobRow&) = default;
+};
+
+/// Consecutive events in one state. With the turn 0 they are finished, or are no jobs.
+struct JobSpan {
+    std::uint64_t first = 1;
+    std::uint64_t last = 1;
+    JobRow row{};
+    friend bool operator==(const JobSpan&, const JobSpan&) = default;
+};
+
+/// What the sender knows about the jobs of one stream. It says nothing about other sequences than
+/// those of its spans, so notes can be lost, repeated and merged in any order.
+struct JobNote {
+    GroupId group;
+    StreamId stream;
+    std::uint64_t first = 1;  ///< The lowest and the highest job that the sender knows of.
+    std::uint64_t last = 1;
+    JobRow owner{};
+    std::uint32_t slots = 0;                    ///< The slots of the sender's workers.
+    std::uint32_t room = 0;                     ///< How many jobs the sender wants to hold.
+    std::uint32_t seconds_without_workers = 0;  ///< In the whole group, as the sender has seen it.
+    std::uint8_t page = 0;
+    std::uint8_t pages = 0;  ///< The pages of the whole state; 0 in a note of changes.
+    std::uint32_t rows_of_receiver = 0;
+    bool wants_reply = false;
+    bool has_jobs = false;
+    bool is_ready = false;  ///< The sender lacks no job, and could go on without the receiver.
+    bool is_leaving = false;
+    std::vector<JobSpan> spans{};
+    friend bool operator==(const JobNote&, const JobNote&) = default;
+};
+
+/// Asks for the unfinished jobs among these events.
+struct JobRequest {
+    GroupId group;
+    StreamId stream;
+    std::uint64_t first = 1;
+    std::uint64_t last = 1;
+    std::uint32_t offset = 0;  ///< The bytes of the first job that the sender has already.
+    std::uint32_t number = 0;
+    friend bool operator==(const JobRequest&, const JobRequest&) = default;
+};
+
+/// A piece of a requested job. The last part of an answer has an empty topic, and no job.
+struct JobPart {
+    GroupId group;
+    StreamId stream;
+    std::uint64_t sequence = 1;
+    std::uint64_t skipped = 0;  ///< So many events directly before it are finished, or no jobs.
+    std::string topic{};
+    WallTime published_at{};
+    std::uint32_t total_bytes = 0;
+    std::uint32_t offset = 0;
+    Bytes bytes{};
+    std::uint32_t request = 0;    ///< In the last part: the number of the request.
+    std::uint64_t first_job = 0;  ///< In the last part: the first job of the answer, or 0.
+    friend bool operator==(const JobPart&, const JobPart&) = default;
+};
+
 // -- A packet --
 
 using Section =
@@ -436,7 +509,7 @@ using Section =
                  SyncPull, StateDelta, EventFragment, EventFrontier, EventRequest, EventLink,
                  EventPressure, EventFeedback, EventPull, BurstRequest, BurstVerdict, Coordinate,
                  Heartbeats, Question, AnswerPart, StateRanges, StateWant, StateHello, StateCells,
-                 NoticeDigest, AggregateStep>;
+                 NoticeDigest, AggregateStep, JobNote, JobRequest, JobPart>;
 
 /// The age that follows this section as a further one; 0 if none does.
 inline std::uint32_t age_after(const Section& section) {

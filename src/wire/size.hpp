@@ -14,7 +14,8 @@ std::size_t encoded_size(const Section& section);
 std::size_t encoded_body_size(const Section& section);
 
 /// Bytes of a part of a section: RumorItem, StateItem, SyncEntry, SyncPull::Item,
-/// EventFrontier::Item, Notice, or MemberRecord (with signature, without a length in front).
+/// EventFrontier::Item, JobSpan, Notice, or MemberRecord (with signature, without a length in
+/// front).
 template <typename Part>
 std::size_t encoded_size(const Part& part);
 

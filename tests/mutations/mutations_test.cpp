@@ -21,6 +21,7 @@
 #include "sim/testing/admission_world.hpp"
 #include "sim/testing/answer_chaos.hpp"
 #include "sim/testing/feed_scenarios.hpp"
+#include "sim/testing/group_world.hpp"
 #include "sim/testing/map_months.hpp"
 #include "sim/testing/service_scenarios.hpp"
 #include "sim/testing/subscriber_days.hpp"
@@ -414,6 +415,14 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
             return restart_before_a_backlog;
         case feed_keeps_runs:
             return relayed_feeds;
+        case finish_lacked_job:
+            return holder_without_copies;
+        case inherit_at_once:
+            return groups_in_harsh_weather;
+        case begin_unsynced:
+            return owner_restarts;
+        case keep_jobs_at_stop:
+            return replaced_hosts;
         case collect_by_time:
             return shared_state;
         case reset_after_absence:

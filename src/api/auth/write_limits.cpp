@@ -120,6 +120,19 @@ Outcome<void> WriteLimits::permit_topic(std::string_view topic) const {
                   fmt::format("use a token whose --topic includes '{}'", topic), "topic");
 }
 
+// A wildcard of the token also matches a wildcard as a token, but its '*' must not match '>'.
+Outcome<void> WriteLimits::permit_pattern(std::string_view pattern) const {
+    WriteLimits covering = *this;
+    if (covering.topics && pattern.ends_with('>')) {
+        std::erase_if(*covering.topics, [](const auto& each) { return !each.ends_with('>'); });
+        if (covering.permit_topic(pattern)) return {};
+        return refuse(Refusal::Code::forbidden,
+                      fmt::format("this token may not publish all topics of '{}'", pattern),
+                      fmt::format("use a token whose --topic includes '{}'", pattern), "topic");
+    }
+    return permit_topic(pattern);
+}
+
 Outcome<void> WriteLimits::permit_answer() const {
     if (!topics || !topics->empty()) return {};
     return refuse(Refusal::Code::forbidden, "this token may use no topic and no query",

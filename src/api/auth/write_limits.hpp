@@ -32,6 +32,8 @@ struct WriteLimits {
     /// Conditions speak for the whole host, so they need the right to its whole record.
     [[nodiscard]] Outcome<void> permit_conditions() const;
     [[nodiscard]] Outcome<void> permit_topic(std::string_view topic) const;
+    /// To take the jobs of all topics of a valid pattern.
+    [[nodiscard]] Outcome<void> permit_pattern(std::string_view pattern) const;
     /// To ask or to serve it.
     [[nodiscard]] Outcome<void> permit_query(std::string_view name) const;
     /// An answer names its query only by the id that those who serve it have got.

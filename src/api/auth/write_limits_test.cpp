@@ -47,6 +47,14 @@ TEST(WriteLimits, topics_limit_events) {
     EXPECT_LT(bench.status("POST", "events", R"({"topic":"web.up","payload":""})"), 300);
 }
 
+TEST(WriteLimits, a_worker_needs_the_right_to_all_topics_of_its_pattern) {
+    const WriteLimits limits{.topics = Texts{"a.b", "c.*", "d.>"}};
+    for (const char* pattern : {"a.b", "c.x", "c.*", "d.*.x", "d.>", "d.x.>"})
+        EXPECT_TRUE(limits.permit_pattern(pattern)) << pattern;
+    for (const char* pattern : {"a.*", "c.>", "*.b", "*.>", ">"})
+        EXPECT_FALSE(limits.permit_pattern(pattern)) << pattern;
+}
+
 TEST(WriteLimits, topics_limit_a_websocket) {
     Limited bench;
     Request request = Bench::make("GET", "/v1/overlays/a/stream");

@@ -41,6 +41,9 @@ void add_content(BodyFields& from, EventBody& event);
 [[nodiscard]] Outcome<std::vector<control::EventId>> read_event_ids(
     const std::vector<std::string>& texts, std::string_view field);
 
+void add_fields(BodyFields& from, control::WorkerSpec& spec);
+void add_fields(BodyFields& from, control::JobAnswers& answers);
+
 struct RecordValue {
     std::string value;
 };

@@ -50,6 +50,8 @@ void add_fields(AnswerFields& to, const control::QueryEnd& end);
 void add_fields(AnswerFields& to, const std::vector<control::QueryAnswer>& answers,
                 const control::QueryEnd& end);
 void add_fields(AnswerFields& to, const control::QueryCall& call);
+void add_fields(AnswerFields& to, const control::GroupView& group);
+void add_fields(AnswerFields& to, const control::GroupView::Host& host);
 
 void add_fields(AnswerFields& to, const control::KeysView& view);
 void add_fields(AnswerFields& to, const control::WipeView& wipe);

@@ -33,13 +33,14 @@ json::object schema_of(const QueryParameter& parameter) {
 std::string_view describe_placeholder(std::string_view name) {
     if (name == "overlay") return "The name of the overlay.";
     if (name == "member") return "The id of the member, or its name if no other member has it.";
-    if (name == "key") return "The key of the record, map or zone.";
+    if (name == "key") return "The key of the record, store or zone.";
     if (name == "publisher") return "The id of the member that published the event.";
     if (name == "epoch") return "The second part of the event's id.";
     if (name == "sequence") return "The third part of the event's id.";
     if (name == "name") return "The name of the aggregate or statement.";
     if (name == "query") return "The id of the query, from serveQueries.";
     if (name == "service") return "The name of a service, or the id of an instance on this host.";
+    if (name == "group") return "The name of a group of workers.";
     if (name == "session") return "The id of the session, from its first item.";
     if (name == "part") return "A name that the client chooses, unique in the session.";
     assert(name == "id" && "every placeholder of the table is described here");

@@ -359,7 +359,7 @@ Routes event_routes() {
             .keys("topic", "A topic pattern of events; all (\">\") when none is given.")
             .flag("members", "1: also changes of members.")
             .flag("records", "1: also changes of records.")
-            .keys("state", "Also changes of the shared map, of keys that begin with this.")
+            .keys("state", "Also changes of the key-value store, of keys that begin with this.")
             .keys("service", "Also changes of this service's instances; * for all services.")
             .flag("events", "0: no events and no gaps.")
             .key("cursor",

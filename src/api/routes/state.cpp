@@ -167,7 +167,7 @@ enum class ValueForm : std::uint8_t {
 void add_entry(AnswerFields& to, const control::StateEntryView& entry, ValueForm form) {
     const bool is_value = entry.type == StateType::value;
     const bool is_set = entry.type == StateType::set;
-    to.name("StateEntry", "One key of the shared map, as this daemon has it.");
+    to.name("StateEntry", "One key of the key-value store, as this daemon has it.");
     to.add("key", entry.key);
     to.add("type", entry.type, {.one_of = {"value", "counter", "set"}});
     to.add("version", entry.version, {"Two versions are equal or not. They have no order."});
@@ -589,7 +589,7 @@ Routes state_routes() {
     const SchemaSource raw_schema = [](Schemas&) { return boost::json::object(); };
     return {
         Route("GET /v1/overlays/{overlay}/state", "listState", handle_list_state)
-            .about("List the shared map",
+            .about("List the key-value store",
                    "By key. This daemon lists what it has; changes reach all members within "
                    "moments.")
             .key("prefix", "Only keys that begin with this.")
@@ -599,12 +599,12 @@ Routes state_routes() {
             .answers<control::StatePage>()
             .answers_as("application/octet-stream", raw_schema),
         Route("POST /v1/overlays/{overlay}/state", "loadState", Access::publish, handle_load_state)
-            .about("Write many values of the shared map",
+            .about("Write many values of the key-value store",
                    "At most 1024 texts, or entries of any type. All are checked before the first "
                    "is written. Readers can see some before the others.")
             .takes<LoadBody>(),
         Route("GET /v1/overlays/{overlay}/state/{key}", "getState", handle_get_state)
-            .about("Show one key of the shared map",
+            .about("Show one key of the key-value store",
                    "A value, a counter or a set. Write a slash in the key as %2F.")
             .key("elements_after", "Of a set, list the elements after this one.")
             .flag("raw", kRaw)
@@ -618,7 +618,7 @@ Routes state_routes() {
             .answers<control::KeyHistoryView>(),
         Route("PUT /v1/overlays/{overlay}/state/{key}", "putState", Access::publish,
               handle_put_state)
-            .about("Write one key of the shared map",
+            .about("Write one key of the key-value store",
                    "JSON sets a value, adds to a counter, or adds and removes elements of a set. "
                    "A body of another type is the value itself, at most 64 KiB. A value is only "
                    "written if the key meets If-Match and If-None-Match.")
@@ -631,7 +631,7 @@ Routes state_routes() {
             .answers<control::StateEntryView>(),
         Route("DELETE /v1/overlays/{overlay}/state/{key}", "eraseState", Access::publish,
               handle_erase_state)
-            .about("Delete one key of the shared map",
+            .about("Delete one key of the key-value store",
                    "On all members, also on those that are away now.")
             .key("version", kVersion)
             .compares_tags(),

@@ -68,8 +68,8 @@ void add_fields(BodyFields& from, TokenBody& body) {
                        .min = 1,
                        .max = kTokenServicesMax});
     from.add_optional("keys", body.limits.keys,
-                      {.about = "It may change keys that begin with one of these, in the shared "
-                                "map and in this host's record and summary values. \"*\": all.",
+                      {.about = "It may change keys that begin with one of these, in the key-value "
+                                "store and in this host's record and summary values. \"*\": all.",
                        .min = 1,
                        .max = kTokenKeysMax});
     from.add_optional("topics", body.limits.topics,

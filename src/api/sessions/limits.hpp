@@ -13,5 +13,11 @@ inline constexpr std::size_t kFollowedBytesMax = std::size_t{4} * 1024 * 1024;
 /// The payload of the event that a session leaves with its daemon. It only has to name a process.
 /// At the limit: refused.
 inline constexpr std::size_t kWillBytesMax = 1024;
+/// The jobs that one worker runs at once.
+/// At the limit: refused.
+inline constexpr std::size_t kWorkerSlotsMax = 1024;
+/// The ids in one list of a worker: its running jobs, and as many whose answers are unconfirmed.
+/// At the limit: refused.
+inline constexpr std::size_t kJobIdsMax = 2 * kWorkerSlotsMax;
 
 }  // namespace grapevine

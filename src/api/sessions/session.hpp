@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "api/http.hpp"
+#include "api/json/schema.hpp"
 #include "api/streams/buffered_stream.hpp"
 #include "client/cursor.hpp"
 
@@ -16,8 +17,8 @@ namespace grapevine::api {
 /// A library takes its lists for stale after three of these.
 inline constexpr std::chrono::milliseconds kSessionHeartbeatPeriod(2000);
 
-/// One thing that a session carries: a subscription, a lookup, a registration, a query handler or a
-/// will.
+/// One thing that a session carries: a subscription, a lookup, a registration, a query handler, a
+/// worker or a will.
 class SessionPart {
 public:
     virtual ~SessionPart() = default;
@@ -32,6 +33,8 @@ public:
     [[nodiscard]] virtual std::string last_items() { return {}; }
     /// The connection has ended, and the daemon has not ended the session before.
     virtual void on_disconnected() {}
+    /// Its client has ended this part.
+    virtual void on_erased() {}
     /// The session is about to end, because its client does not read.
     virtual void on_not_reading() {}
     /// Its application has taken the items before this position.
@@ -47,6 +50,8 @@ public:
     /// The id of the instance that it holds; or empty.
     [[nodiscard]] virtual std::string_view held_instance() const { return {}; }
 };
+
+[[nodiscard]] boost::json::object job_item_schema(Schemas& schemas);
 
 /// One line of JSON as a server-sent event.
 [[nodiscard]] std::string session_item(std::string_view json);
@@ -71,6 +76,10 @@ public:
     [[nodiscard]] bool holds(std::string_view instance) const;
 
     [[nodiscard]] bool has_part(const std::string& name) const { return parts_.contains(name); }
+    /// Null if there is no such part.
+    [[nodiscard]] std::shared_ptr<SessionPart> part(const std::string& name) const {
+        return has_part(name) ? parts_.at(name) : nullptr;
+    }
     /// Null unless a subscription has this name.
     [[nodiscard]] const control::Backlog* backlog_of(const std::string& name) const;
     /// Does nothing without such a part, because a report can be overtaken by the part's end.

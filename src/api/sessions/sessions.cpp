@@ -149,7 +149,8 @@ boost::json::object session_item_schema(Schemas& schemas) {
                              failing_item_schema(schemas),
                              existence_item_schema(schemas),
                              keys_item_schema(schemas),
-                             stale_item_schema(schemas)};
+                             stale_item_schema(schemas),
+                             job_item_schema(schemas)};
     return schemas.add("SessionItem", {{"oneOf", std::move(kinds)}});
 }
 
@@ -385,6 +386,7 @@ void handle_erase_part(Service& service, const CallPointer& call) {
     if (!session) return call->refuse(session.error());
     // Kept until the instance is erased, which would otherwise be critical for a moment.
     const auto part = (*session)->take_out(call->path_value("part"));
+    if (part) part->on_erased();
     const std::string instance(part ? part->held_instance() : "");
     // Another part may have the same id, and `erase` spares what a successor holds.
     if (instance.empty() || (*session)->holds(instance)) return call->reply({});
@@ -435,7 +437,7 @@ Routes session_routes() {
             .takes<SessionLookup::Wanted>(),
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/keys/{part}", "putFollowedKeys",
               Access::read, handle_put_part<put_followed_keys>)
-            .about("Follow the keys below a prefix of the shared map in a session",
+            .about("Follow the keys below a prefix of the key-value store in a session",
                    "First all of them, then the differences.")
             .takes<FollowBody>(),
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/registrations/{part}",

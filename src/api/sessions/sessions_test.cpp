@@ -67,6 +67,32 @@ TEST_F(Sessions, after_a_restart_passed_events_are_left_out) {
     EXPECT_EQ(items[1].at("sequence"), 3);
 }
 
+TEST_F(Sessions, a_worker_gets_its_jobs_until_the_overlay_stops) {
+    ASSERT_EQ(put("workers/1", R"({"topic":"t","group":"g"})"), 204);
+    const control::JobTaker give = bench.control.current_overlay.take_jobs;
+    give(std::vector<control::Job>{
+        {{kPublisher, 3, 5}, 2, {}, {}, SharedBatch::of({"t", as_bytes(std::string_view("hi"))})}});
+    ASSERT_EQ(take("id"), Texts{kPublisher + "-3-5"});
+    EXPECT_EQ(items[0].at("attempt"), 2);
+    EXPECT_EQ(items[0].at("payload"), "hi");
+    give(refuse(Refusal::Code::unavailable, "stopped"));
+    EXPECT_EQ(take("reason"), Texts{"unavailable"});
+    EXPECT_EQ(std::any_cast<control::WorkerEnd>(bench.control.asked.back()),
+              control::WorkerEnd::dismissed);
+}
+
+TEST_F(Sessions, a_worker_is_refused_beyond_its_limits) {
+    const auto put_worker = [&](const std::string& group, std::size_t slots) {
+        return put("workers/1",
+                   fmt::format(R"({{"topic":"t","group":"{}","slots":{}}})", group, slots));
+    };
+    EXPECT_EQ(put_worker(std::string(64, 'g'), kWorkerSlotsMax), 204);
+    EXPECT_GE(put_worker(std::string(65, 'g'), 1), 400);
+    EXPECT_EQ(put("workers/1", R"({"topic":"a b","group":"g"})"), 400);
+    EXPECT_GE(put_worker("g", kWorkerSlotsMax + 1), 400);
+    EXPECT_EQ(bench.ask("POST", path + "workers/2/answers", "{}")->response->status, 404);
+}
+
 TEST_F(Sessions, a_lookup_sends_nothing_while_members_are_missing) {
     bench.control.view_check = refuse(Refusal::Code::unavailable, "too few");
     put("lookups/1", R"({"name":"web"})");

@@ -19,8 +19,9 @@ void add_fields(BodyFields& from, SubscribeMessage& message) {
     from.add_optional("topics", message.topics, {.max = kStreamTopicsMax});
     from.add_optional("members", message.with_members);
     from.add_optional("records", message.with_records);
-    from.add_optional("state", message.state_prefixes,
-                      {.about = "Prefixes of keys of the shared map.", .max = kStreamTopicsMax});
+    from.add_optional(
+        "state", message.state_prefixes,
+        {.about = "Prefixes of keys of the key-value store.", .max = kStreamTopicsMax});
     from.add_optional("services", message.services,
                       {.about = "Names of services; * for all.", .max = kStreamTopicsMax});
     from.check(check_followed_services(message.services, "services"));

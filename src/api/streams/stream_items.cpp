@@ -87,7 +87,7 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Record& r
 }
 
 void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::State& state) {
-    to.name("StateItem", "A key of the shared map has changed.");
+    to.name("StateItem", "A key of the key-value store has changed.");
     add_head(to, "state", head);
     to.add("key", state.key);
     to.add("entry", state.entry, {"Null if the key was deleted."});
@@ -95,7 +95,7 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::State& st
 
 void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::StateReload& reload) {
     to.name("StateReloadItem",
-            "More keys of the shared map have changed than items were sent: list the map again.");
+            "More keys of the key-value store have changed than items were sent: list them again.");
     add_head(to, "state_reload", head);
     to.add("reason", reload.reason, {.one_of = {"copied", "wiped", "reset"}});
     to.add("dropped", reload.dropped, {"The entries that a wipe dropped."});

@@ -48,7 +48,8 @@ class FakeOverlay : public control::Overlay,
                     public control::NativeOverlay,
                     public control::OverlayMap,
                     public control::OverlayQueries,
-                    public control::OverlayAdmin {
+                    public control::OverlayAdmin,
+                    public control::OverlayGroups {
 public:
     explicit FakeOverlay(std::vector<std::any>& asked) : asked_(asked) {}
 
@@ -56,6 +57,31 @@ public:
     control::OverlayMap& map() override { return *this; }
     control::OverlayQueries& queries() override { return *this; }
     control::OverlayAdmin& admin() override { return *this; }
+    control::OverlayGroups& groups() override { return *this; }
+
+    Outcome<void> put_worker(std::uint64_t /*worker*/, const control::WorkerSpec& spec,
+                             control::JobTaker take) override {
+        asked_.emplace_back(spec);
+        take_jobs = std::move(take);
+        return {};
+    }
+    Outcome<void> answer_jobs(std::uint64_t /*worker*/,
+                              const control::JobAnswers& answers) override {
+        asked_.emplace_back(answers);
+        return {};
+    }
+    void end_worker(std::uint64_t /*worker*/, control::WorkerEnd end) override {
+        asked_.emplace_back(end);
+    }
+    std::vector<control::GroupView> list_groups() const override {
+        return {{.name = "mailers", .topic = "order.*", .hosts = {{MemberId(0xbb), "beta", 1, 4}}}};
+    }
+    Outcome<std::vector<control::GroupView>> retire_groups(
+        const std::string& /*name*/, const std::optional<std::string>& /*topic*/) override {
+        return list_groups();
+    }
+    control::JobTaker take_jobs;
+
     control::OverlayView view() const override { return overlay("a"); }
     std::vector<control::MemberView> members() const override {
         return {member_of(MemberId(0xcc), "gamma", control::MemberStatus::dead),

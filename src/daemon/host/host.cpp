@@ -103,6 +103,18 @@ void Host::publish(const std::string& overlay, control::Publication wanted,
     if (!is_passed) Control::publish(overlay, std::move(wanted), std::move(reply));
 }
 
+void Host::answer_jobs(const std::string& overlay, std::uint64_t worker,
+                       control::JobAnswers answers, control::Reply<void> reply) {
+    const auto entry = overlays_.find_running(overlay);
+    std::optional<Outcome<void>> outcome;
+    const bool is_passed = entry && (*entry)->worker->try_visit([&] {
+        if (const auto groups = control::part_of<control::OverlayGroups>(*(*entry)->pump))
+            outcome = (*groups)->answer_jobs(worker, answers);
+    });
+    if (is_passed && outcome) return reply(*std::move(outcome));
+    Control::answer_jobs(overlay, worker, std::move(answers), std::move(reply));
+}
+
 // Waking the overlay's thread, and being woken by it, takes longer than the rest of the request.
 void Host::read_key(const std::string& overlay, const std::string& key,
                     const std::string& elements_after,

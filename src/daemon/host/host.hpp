@@ -116,6 +116,8 @@ public:
     std::shared_ptr<control::Log> log(const std::string& overlay) override;
     void publish(const std::string& overlay, control::Publication wanted,
                  control::Reply<control::PublishReceipt> reply) override;
+    void answer_jobs(const std::string& overlay, std::uint64_t worker, control::JobAnswers answers,
+                     control::Reply<void> reply) override;
     void read_key(const std::string& overlay, const std::string& key,
                   const std::string& elements_after,
                   control::Reply<control::StateEntryView> reply) override;

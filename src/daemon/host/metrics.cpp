@@ -96,6 +96,24 @@ void add_overlay(MetricRegistry& registry, const control::OverlayView& view) {
     for (const auto& [name, value] : view.counters) {
         add(registry, "grapevine_" + name, help_of(name), overlay, static_cast<double>(value));
     }
+    for (const control::GroupView& group : view.groups) {
+        const auto figure = [&](const std::string& name, auto value) {
+            add(registry, "grapevine_" + name, help_of(name),
+                {{"overlay", view.name}, {"group", group.name}, {"topic", group.topic}},
+                static_cast<double>(value));
+        };
+        figure("group_workers", group.workers);
+        figure("group_slots", group.slots);
+        figure("group_jobs_waiting", group.waiting);
+        figure("group_jobs_running", group.running);
+        figure("group_jobs_failing", group.failing);
+        figure("group_oldest_job_age_seconds",
+               static_cast<double>(group.oldest_age_ms.value_or(0)) / 1000);
+        figure("group_bytes", group.bytes);
+        figure("group_jobs_done_total", group.done);
+        figure("group_jobs_failed_total", group.failed);
+        figure("group_jobs_dropped_total", group.dropped);
+    }
 }
 
 void add_problems(MetricRegistry& registry, const control::StatusView& status) {
@@ -137,7 +155,7 @@ void add_alerts(MetricRegistry& registry, const control::StatusView& status) {
     for (const control::CriticalAlert& alert : status.alerts) {
         Labels labels = labels_of(alert.id, alert.kind, alert.service);
         add(registry, "grapevine_alert_since_seconds",
-            "Since when a service or a partition is bad, also before it pages", labels,
+            "Since when a service, partition or group is bad, also before it pages", labels,
             static_cast<double>(alert.since_ms) / 1000);
         if (alert.is_testified) labels.emplace("testimony", "true");
         if (alert.is_due) add_alert(labels);
@@ -146,7 +164,7 @@ void add_alerts(MetricRegistry& registry, const control::StatusView& status) {
          status.problems | std::views::filter(&control::ProblemView::is_due) |
              std::views::take(kProblemsMax)) {
         for (const control::Alert& alert : problem.alerts) {
-            if (alert.kind > control::AlertKind::partition)
+            if (!is_critical(alert.kind))
                 add_alert(labels_of(problem.id, alert.kind, alert.service));
         }
     }

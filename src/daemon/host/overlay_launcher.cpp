@@ -39,7 +39,7 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     report(stored.image.damaged_entries, "entries");
     const auto horizon = GV_TRY(store.list(storage::horizon_bucket_of(name)));
     stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))), horizon);
-    report(stored.state.damaged_entries, "cells of the shared map");
+    report(stored.state.damaged_entries, "cells of the key-value store");
     stored.admission = GV_TRY(store.list(admission::bucket_of(name)));
     LoadedSessions loaded = load_sessions(GV_TRY(store.list(sessions_bucket_of(name))));
     report(loaded.damaged_entries, "sessions of clients");

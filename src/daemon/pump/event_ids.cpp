@@ -10,7 +10,7 @@ control::EventId id_of(const protocol::EventKey& key) {
             key.stream.channel};
 }
 
-Outcome<protocol::EventKey> key_of(const control::EventId& id) {
+Outcome<protocol::EventKey> event_key_of(const control::EventId& id) {
     const auto member = parse_number<std::uint64_t>(id.publisher, 16).value_or(0);
     if (member == 0 || id.sequence == 0) {
         return refuse(Refusal::Code::invalid, "there can be no event with this id",

@@ -9,6 +9,6 @@ namespace grapevine::daemon {
 
 control::EventId id_of(const protocol::EventKey& key);
 /// Refuses an id without a publisher.
-Outcome<protocol::EventKey> key_of(const control::EventId& id);
+Outcome<protocol::EventKey> event_key_of(const control::EventId& id);
 
 }  // namespace grapevine::daemon

@@ -49,7 +49,8 @@ Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publication
 Outcome<control::PublishReceipt> EventRequests::publish_event(control::Publish wanted) {
     protocol::PublishOptions options;
     options.is_traced = wanted.is_traced;
-    for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));
+    for (const control::EventId& id : wanted.after)
+        options.after.push_back(GV_TRY(event_key_of(id)));
     const std::uint32_t channel = overlay_.node().bus().channels().channel_of(wanted.topic);
     const Instant now = pump_.loop.now();
     const bool is_burst = now < published_at_ + kBurstGap && channel == 0 &&

@@ -231,9 +231,13 @@ void Pump::hand_over(std::function<void()> done) {
         const Instant now = loop_.now();
         overlay_->node(now)->bus(now)->hand_over(now);
         drain();
-        return overlay_->node().bus().is_handed_over() && !writes_->has_waiting_replies();
+        return parts_->groups.hand_over() && overlay_->node().bus().is_handed_over() &&
+               !writes_->has_waiting_replies();
     };
-    wait_until(is_handed_over, loop_.now() + kHandOverMax, std::move(done));
+    wait_until(is_handed_over, loop_.now() + kHandOverMax, [this, done = std::move(done)] {
+        parts_->groups.log_endangered_jobs();
+        done();
+    });
 }
 
 void Pump::leave(wire::Absence absence, std::function<void()> done) {
@@ -325,6 +329,7 @@ void Pump::settle() {
     socket_->flush();
     arm();
     if (!news_.empty()) pass_news();
+    parts_->groups.flush();
     auto report = path_reporter_.look(loop_.now(), *overlay_);
     if (report && sinks_.paths) sinks_.paths(*std::move(report));
     if (const auto& twin = overlay_->twins().yielded_to(); twin && sinks_.displaced)
@@ -419,7 +424,7 @@ void Pump::perform(Instant now) {
                 },
                 [&](overlay::Overlay::RecordChanged& changed) {
                     const auto is_hidden = [](const wire::StateItem& item) {
-                        return item.key == protocol::kStreamsKey;
+                        return protocol::is_hidden_key(item.key);
                     };
                     if (std::erase_if(changed.items, is_hidden) > 0 && changed.items.empty())
                         return;
@@ -444,6 +449,7 @@ void Pump::perform(Instant now) {
                     parts_->feeds.close(close.connection);
                 },
                 [&](const overlay::Overlay::FeedOutrun& outrun) { parts_->feeds.log(outrun); },
+                [&](protocol::Assignment& job) { parts_->groups.on_assigned(std::move(job)); },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
                                        overlay_->settings().name, id_text(liar.member));
@@ -567,6 +573,7 @@ control::OverlayView Pump::view() const {
     view.counters.emplace_back("socket_unreachable_total", socket.unreachable);
     view.counters.emplace_back("socket_oversize_total", socket.received_oversize);
     parts_->events.add_client_counters(view.counters);
+    view.groups = parts_->groups.list_groups();
     view.pressure = pressure_of(*overlay_, loop_.now());
     view.counters.emplace_back("publish_limit", view.pressure ? view.pressure->limit : 0);
     view.counters.emplace_back("members_left_behind",

@@ -17,6 +17,7 @@
 #include "daemon/pump/admin/common_watch.hpp"
 #include "daemon/pump/event_requests.hpp"
 #include "daemon/pump/feed_connections.hpp"
+#include "daemon/pump/group_requests.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/pump/map/map_requests.hpp"
 #include "daemon/pump/overlay_pump.hpp"
@@ -54,6 +55,7 @@ public:
     [[nodiscard]] control::OverlayMap& map() override { return parts_->map; }
     [[nodiscard]] control::OverlayQueries& queries() override { return parts_->queries; }
     [[nodiscard]] control::OverlayAdmin& admin() override { return parts_->admin; }
+    [[nodiscard]] control::OverlayGroups& groups() override { return parts_->groups; }
 
     [[nodiscard]] control::OverlayView view() const override;
     [[nodiscard]] std::vector<control::MemberView> members() const override;
@@ -126,6 +128,7 @@ private:
         MapRequests map{context, recorder};
         QueryRequests queries{context};
         AdminRequests admin{context};
+        GroupRequests groups{context};
         SnapshotReader snapshots{context, map, admin};
     };
 

@@ -135,7 +135,7 @@ control::RecordView view_of(MemberId member, const protocol::Record* record) {
     if (record == nullptr) return view;
     view.version = record->version.value();
     for (const auto& [key, item] : record->items) {
-        if (item.is_tombstone || key == protocol::kStreamsKey) continue;
+        if (item.is_tombstone || protocol::is_hidden_key(key)) continue;
         view.items.push_back({key, item.value, item.version.value()});
     }
     return view;

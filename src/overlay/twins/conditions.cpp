@@ -40,15 +40,16 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
                          kTwinCure});
     } else if (const auto at = twins.old_disk_at();
                at && now - *at >= kOldDiskPatience && now - *at < kTwinConditionLife) {
-        found.push_back({control::ConditionKind::state_restored,
-                         {overlay},
-                         "other members know a later state of this member than its state folder, "
-                         "so that is an old copy, unless its disk has refused writes or a clone "
-                         "runs elsewhere; with an old copy, record keys, "
-                         "services and tokens that came after the copy are lost, and events "
-                         "published right after this start may be",
-                         "set those keys and register those services again; the shared map comes "
-                         "back from the other members"});
+        found.push_back(
+            {control::ConditionKind::state_restored,
+             {overlay},
+             "other members know a later state of this member than its state folder, "
+             "so that is an old copy, unless its disk has refused writes or a clone "
+             "runs elsewhere; with an old copy, record keys, "
+             "services and tokens that came after the copy are lost, and events "
+             "published right after this start may be",
+             "set those keys and register those services again; the key-value store comes "
+             "back from the other members"});
     }
     if (const auto& other = twins.of_other(); other && is_recent(other)) {
         found.push_back({control::ConditionKind::identity_cloned,

@@ -102,6 +102,12 @@ std::uint32_t Channels::channel_of(std::string_view topic) const {
     return pattern == marked_.end() ? 0 : number_of(*pattern);
 }
 
+bool Channels::is_marked(std::string_view pattern) const {
+    const auto overlaps = [&](const std::string& mark) { return patterns_overlap(mark, pattern); };
+    return std::ranges::any_of(marked_, overlaps) ||
+           std::ranges::any_of(marks_, [&](const auto& each) { return overlaps(each.first); });
+}
+
 std::uint32_t Channels::channel_of(const wire::Section& section) {
     return std::visit(
         []<typename Kind>(const Kind& of) -> std::uint32_t {

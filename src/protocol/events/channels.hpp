@@ -98,6 +98,8 @@ public:
     [[nodiscard]] static std::uint32_t number_of(std::string_view pattern);
     /// The channel on which we publish a topic; 0: for all members.
     [[nodiscard]] std::uint32_t channel_of(std::string_view topic) const;
+    /// Whether any member sends a topic that `pattern` matches to its subscribers only.
+    [[nodiscard]] bool is_marked(std::string_view pattern) const;
     /// The channel that a section is about; 0 for the channel of all members, and for sections that
     /// are not about events.
     [[nodiscard]] static std::uint32_t channel_of(const wire::Section& section);

@@ -310,6 +310,7 @@ public:
     /// Events of `stream` are known to exist, and are missing here.
     [[nodiscard]] bool is_behind(const wire::StreamId& stream) const;
     [[nodiscard]] const Spreader& spreader() const { return *spreader_; }
+    [[nodiscard]] const Retention& retention() const { return retention_; }
     [[nodiscard]] std::size_t retained_bytes() const { return retention_.bytes(); }
     [[nodiscard]] std::size_t stream_count() const { return flows_.size(); }
     /// See "First contact" above. True before any contact.

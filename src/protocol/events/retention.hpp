@@ -75,6 +75,14 @@ public:
         return found != nullptr && found->sequence <= event.sequence ? found : nullptr;
     }
 
+    /// Calls `visit` with each run, by stream and sequence.
+    template <typename Visit>
+    void for_each(Visit visit) const {
+        for (const auto& [stream, held] : streams_) {
+            for (const Slot& slot : held.slots) visit(*slot.run);
+        }
+    }
+
     /// Payloads, topics, and kEventOverheadBytes for each run.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] std::size_t count() const { return count_; }

@@ -55,7 +55,7 @@ Outcome<void> SharedMap::check_write(Moment moment, std::string_view key, CellKi
                                      std::optional<Stamp> expected) const {
     if (!is_state_key(key)) {
         return refuse(
-            Refusal::Code::invalid, "this is not a valid key of the shared map",
+            Refusal::Code::invalid, "this is not a valid key of the key-value store",
             fmt::format("give 1 to {} bytes without control characters", kStateKeyBytesMax), "key");
     }
     if (is_wiped(key, std::max(clock_.last().next(), stamp_at(moment.unix_ms + lead_ms_)))) {
@@ -132,7 +132,7 @@ Outcome<Stamp> SharedMap::erase(Moment moment, std::string_view key,
     const auto held = find(moment, key, 0);
     if (!held && !expected && GV_TRY(erase_damaged(key))) return clock_.last();
     if (!held) {
-        return refuse(Refusal::Code::not_found, "no such key in the shared map",
+        return refuse(Refusal::Code::not_found, "no such key in the key-value store",
                       "list them with: grapevine state list", "key");
     }
     GV_TRY_VOID(check_write(moment, key, held->kind, expected));

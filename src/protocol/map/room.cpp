@@ -41,12 +41,12 @@ std::unexpected<Refusal> refuse_full(const CellMap& cells, MemberId self, std::s
     if (used.cells >= kStateUserCellsMax || cells.count() >= kStateCellsMax) {
         return refuse(
             Refusal::Code::over_limit,
-            fmt::format("the shared map of this overlay is full: its limit is {} cells",
+            fmt::format("the key-value store of this overlay is full: its limit is {} cells",
                         kStateUserCellsMax),
             "delete keys, whose cells are free a day later, or wipe a prefix: grapevine wipe");
     }
     return refuse(Refusal::Code::over_limit,
-                  fmt::format("the shared map of this overlay is full: its limit is {} bytes",
+                  fmt::format("the key-value store of this overlay is full: its limit is {} bytes",
                               kStateBytesMax),
                   "delete keys, or use another overlay");
 }

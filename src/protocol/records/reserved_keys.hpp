@@ -19,6 +19,12 @@ inline constexpr std::string_view kWipedKey = "gv.wiped";
 inline constexpr std::string_view kConfigKey = "gv.config";
 /// Where its earlier streams of events have ended (events/stream_ends.hpp). Users do not see it.
 inline constexpr std::string_view kStreamsKey = "gv.streams";
+/// The groups for which it has workers (groups/groups.hpp). Users do not see it.
+inline constexpr std::string_view kGroupsKey = "gv.groups";
+
+inline bool is_hidden_key(std::string_view key) {
+    return key == kStreamsKey || key == kGroupsKey;
+}
 
 inline bool is_reserved_key(std::string_view key) {
     return key.starts_with(kReservedPrefix);

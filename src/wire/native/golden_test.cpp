@@ -140,6 +140,33 @@ TEST(Golden, questions) {
                    AnswerPart{9, 1, 2, {'x', 'y'}});
 }
 
+TEST(Golden, jobs) {
+    const StreamId stream{MemberId(0x0123456789abcdef), Epoch(3)};
+    expect_section("job_note", "jobs 5 to 300 of group 7: up to 9 finished, 10 rests at member 4",
+                   JobNote{.group = GroupId(7),
+                           .stream = stream,
+                           .first = 5,
+                           .last = 300,
+                           .owner = {1, MemberId(4)},
+                           .slots = 2,
+                           .room = 6,
+                           .seconds_without_workers = 3,
+                           .pages = 1,
+                           .rows_of_receiver = 1,
+                           .wants_reply = true,
+                           .has_jobs = true,
+                           .spans = {{5, 9}, {10, 10, {2, MemberId(4), 1, true}}}});
+    expect_section("job_request", "jobs 11 to 300 of group 7, the first from its byte 900",
+                   JobRequest{GroupId(7), stream, 11, 300, 900, 2});
+    expect_section(
+        "job_part", "the last two bytes of job 11, after one finished event",
+        JobPart{GroupId(7), stream, 11, 1, "t", WallTime{1'700'000'000'000}, 902, 900, {'x', 'y'}});
+    expect_section(
+        "job_part_last", "the end of the answer to request 2, which began with job 11",
+        JobPart{
+            .group = GroupId(7), .stream = stream, .sequence = 301, .request = 2, .first_job = 11});
+}
+
 TEST(Golden, ranges_of_the_shared_state) {
     constexpr std::uint64_t kMoment = 1'700'000'000'000;
     const StatePosition lower{make_stamp(kMoment, 0), 0};

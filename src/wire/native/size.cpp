@@ -1,5 +1,6 @@
 #include "wire/size.hpp"
 
+#include "wire/native/job_fields.hpp"
 #include "wire/native/rumor_fields.hpp"
 #include "wire/native/state_fields.hpp"
 
@@ -20,6 +21,7 @@ std::size_t encoded_size(const Part& part) {
     return size_of_fields(part);
 }
 template std::size_t encoded_size(const MemberRecord& record);
+template std::size_t encoded_size(const JobSpan& span);
 template std::size_t encoded_size(const Notice& notice);
 template std::size_t encoded_size(const RumorItem& item);
 template std::size_t encoded_size(const StateItem& item);

@@ -389,7 +389,7 @@ inline StateCells sample_state_cells(Random& random, std::size_t budget_bytes) {
     for (auto count = random.below(kStateFetchesMax + 1); count > 0; --count) {
         cells.large.push_back({Stamp(random.next()), random.next()});
     }
-    std::size_t left = std::min<std::size_t>(budget_bytes - 200, kStateInlineBytesMax);
+    std::size_t left = std::clamp<std::size_t>(budget_bytes, 300, 200 + kStateInlineBytesMax) - 200;
     do {
         Bytes cell(1 + random.below(left / 2));
         for (std::uint8_t& byte : cell) byte = static_cast<std::uint8_t>(random.next());
@@ -425,6 +425,42 @@ inline AggregateStep sample_aggregate(Random& random, std::size_t budget_bytes) 
         step.instances.push_back({MemberId(starter), random.unit()});
     }
     return step;
+}
+
+inline JobNote sample_job_note(Random& random) {
+    const auto row = [&] {
+        return random.chance(0.5) ? JobRow()
+                                  : JobRow{static_cast<std::uint32_t>(1 + random.below(300)),
+                                           sample_member(random), 2, random.chance(0.5)};
+    };
+    JobNote note{.group = GroupId(static_cast<std::uint32_t>(random.next())),
+                 .stream = sample_stream(random),
+                 .first = 1 + random.below(1000),
+                 .owner = row(),
+                 .slots = 4,
+                 .room = static_cast<std::uint32_t>(random.below(1000)),
+                 .pages = static_cast<std::uint8_t>(random.below(3)),
+                 .wants_reply = random.chance(0.5),
+                 .is_ready = random.chance(0.5)};
+    note.last = note.first;
+    for (auto count = random.below(8); count > 0; --count) {
+        note.spans.push_back({note.last, note.last + random.below(20), row()});
+        note.last = note.spans.back().last + 1;
+    }
+    return note;
+}
+
+inline JobPart sample_job_part(Random& random) {
+    JobPart part{GroupId(7), sample_stream(random), 9, random.below(9)};
+    if (random.chance(0.5)) {
+        part.first_job = random.below(9);
+        return part;
+    }
+    part.topic = sample_text(random, 1, kTopicBytesMax);
+    part.bytes.resize(random.below(100), 7);
+    part.offset = static_cast<std::uint32_t>(random.below(1000));
+    part.total_bytes = 2000;
+    return part;
 }
 
 inline SyncDigest sample_digest(Random& random) {
@@ -496,8 +532,14 @@ inline Section sample_section(Random& random, std::size_t index,
             return sample_state_cells(random, budget_bytes);
         case 27:
             return sample_notice_digest(random);
-        default:
+        case 28:
             return sample_aggregate(random, budget_bytes);
+        case 29:
+            return sample_job_note(random);
+        case 30:
+            return JobRequest{GroupId(7), sample_stream(random), 5, 5 + random.below(1000), 900};
+        default:
+            return sample_job_part(random);
     }
 }
 

@@ -786,8 +786,9 @@ export interface components {
             service?: string;
         };
         Alert: {
-            kind: "service_down" | "service_short" | "partition" | "instances_broken" | "member_dead" | "condition";
+            kind: "service_down" | "service_short" | "partition" | "instances_broken" | "member_dead" | "condition" | "group_at_risk";
             service?: string;
+            group?: string;
         };
         OverlayProblem: {
             id: string;
@@ -810,8 +811,9 @@ export interface components {
         };
         CriticalAlert: {
             id: string;
-            kind: "service_down" | "service_short" | "partition";
+            kind: "service_down" | "service_short" | "partition" | "group_at_risk";
             service?: string;
+            group?: string;
             text: string;
             since_ms: number;
             is_due: boolean;
@@ -998,7 +1000,21 @@ export interface components {
             subscription: string;
             problem: components["schemas"]["Problem"];
         };
-        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["BatchItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["FailingItem"] | components["schemas"]["ExistenceItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"];
+        JobItem: {
+            type: "job";
+            subscription: string;
+            attempt: number;
+            id: string;
+            publisher: string;
+            epoch: number;
+            sequence: number;
+            published_at_ms: number;
+            seen_at_ms: number;
+            topic: string;
+            payload?: string;
+            payload_base64?: string;
+        };
+        SessionItem: components["schemas"]["SessionNotice"] | components["schemas"]["StreamItem"] | components["schemas"]["PositionItem"] | components["schemas"]["BatchItem"] | components["schemas"]["InstancesItem"] | components["schemas"]["FailingItem"] | components["schemas"]["ExistenceItem"] | components["schemas"]["KeysItem"] | components["schemas"]["StaleItem"] | components["schemas"]["JobItem"];
         SubscriptionStart: {
             cursor: string;
             names_all_streams?: boolean;
@@ -1040,6 +1056,45 @@ export interface components {
         WillBody: {
             topic: string;
             payload?: string;
+        };
+        WorkerBody: {
+            topic: string;
+            group: string;
+            slots?: number;
+            timeout_ms?: number;
+            running?: string[];
+        };
+        JobAnswers: {
+            done?: string[];
+            failed?: string[];
+        };
+        GroupHost: {
+            id: string;
+            name: string;
+            workers: number;
+            slots: number;
+        };
+        Group: {
+            name: string;
+            topic: string;
+            workers: number;
+            slots: number;
+            hosts: components["schemas"]["GroupHost"][];
+            waiting: number;
+            running: number;
+            oldest_age_ms?: number;
+            failing: number;
+            failures_max: number;
+            bytes: number;
+            bytes_max: number;
+            done: number;
+            failed: number;
+            dropped: number;
+            is_established: boolean;
+            is_catching_up: boolean;
+        };
+        GroupList: {
+            groups: components["schemas"]["Group"][];
         };
         SqlBody: {
             sql: string;
@@ -1561,6 +1616,7 @@ export type FailingItem = components['schemas']['FailingItem'];
 export type ExistenceItem = components['schemas']['ExistenceItem'];
 export type KeysItem = components['schemas']['KeysItem'];
 export type StaleItem = components['schemas']['StaleItem'];
+export type JobItem = components['schemas']['JobItem'];
 export type SessionItem = components['schemas']['SessionItem'];
 export type SubscriptionStart = components['schemas']['SubscriptionStart'];
 export type ProgressBody = components['schemas']['ProgressBody'];
@@ -1569,6 +1625,11 @@ export type FollowBody = components['schemas']['FollowBody'];
 export type RegistrationBody = components['schemas']['RegistrationBody'];
 export type HandlerBody = components['schemas']['HandlerBody'];
 export type WillBody = components['schemas']['WillBody'];
+export type WorkerBody = components['schemas']['WorkerBody'];
+export type JobAnswers = components['schemas']['JobAnswers'];
+export type GroupHost = components['schemas']['GroupHost'];
+export type Group = components['schemas']['Group'];
+export type GroupList = components['schemas']['GroupList'];
 export type SqlBody = components['schemas']['SqlBody'];
 export type Table = components['schemas']['Table'];
 export type AggregateDefinition = components['schemas']['AggregateDefinition'];

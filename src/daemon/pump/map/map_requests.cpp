@@ -59,14 +59,15 @@ std::size_t size_of(const protocol::StateEntry& entry) {
 }
 
 Refusal no_such_key() {
-    return {Refusal::Code::not_found, "no such key in the shared map",
+    return {Refusal::Code::not_found, "no such key in the key-value store",
             "list them with: grapevine state list", "key"};
 }
 
 /// What hosts publish of their services is shown by commands of its own, and only there. Returns
 /// the prefix that hides a key in a list of `listed_prefix`, or nothing.
 std::string_view hiding_prefix(std::string_view key, std::string_view listed_prefix) {
-    for (const std::string_view each : {service::kPrefix, control::kReceiptPrefix}) {
+    for (const std::string_view each :
+         {service::kPrefix, control::kReceiptPrefix, protocol::Groups::kPrefix}) {
         if (key.starts_with(each) && !listed_prefix.starts_with(each)) return each;
     }
     return {};
@@ -373,13 +374,13 @@ void MapRequests::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
     recorder_.observe_all();
     switch (reloaded.reason) {
         case Reason::copied:
-            runtime::log::info("state", "{}: took {} of the shared map", name,
+            runtime::log::info("state", "{}: took {} of the key-value store", name,
                                overlay_.node().state().copy_start() == wire::kStateBegin
                                    ? "a full copy"
                                    : "a copy of the newest part");
             return pump_.note(control::LogItem::StateReload{"copied", 0});
         case Reason::wiped:
-            runtime::log::warn("state", "{}: {} cells of the shared map were wiped", name,
+            runtime::log::warn("state", "{}: {} cells of the key-value store were wiped", name,
                                reloaded.dropped);
             return pump_.note(control::LogItem::StateReload{"wiped", reloaded.dropped});
     }

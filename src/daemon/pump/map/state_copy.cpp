@@ -35,7 +35,7 @@ StateCopies::StateCopies(runtime::Loop& loop, std::string overlay, const Endpoin
         listener_.emplace(*std::move(listener));
     } else {
         runtime::log::warn("state",
-                           "'{}': other members cannot copy the shared map from this one: {}",
+                           "'{}': other members cannot copy the key-value store from this one: {}",
                            overlay_, describe(listener.error()));
     }
 }
@@ -57,7 +57,7 @@ void StateCopies::serve(runtime::PskStream stream) {
     auto serving = std::make_shared<Serving>();
     serving->stream.emplace(std::move(stream));
     serving_.push_back(serving);
-    runtime::log::info("state", "'{}': {} copies the shared map", overlay_,
+    runtime::log::info("state", "'{}': {} copies the key-value store", overlay_,
                        to_string(serving->stream->peer()));
     serving->stream->start(
         {[this, serving](ByteView frame) { on_request(serving, frame); },
@@ -129,7 +129,7 @@ void StateCopies::connect() {
 
 void StateCopies::on_connected(Outcome<runtime::PskStream> stream) {
     if (!stream) {
-        runtime::log::info("state", "'{}': no copy of the shared map: {}", overlay_,
+        runtime::log::info("state", "'{}': no copy of the key-value store: {}", overlay_,
                            describe(stream.error()));
         loop_.post(lifetime_.guard([this] { connect(); }));
         return;
@@ -160,8 +160,8 @@ void StateCopies::on_page(ByteView frame) {
     const auto next = read_position(reader);
     const auto cells = reader.bytes(reader.remaining(), "copy.cells");
     if (!flags || !next || !cells || !hooks_.take(*cells)) {
-        runtime::log::warn("state", "'{}': a page of the shared map from {} is malformed", overlay_,
-                           to_string(fetching_->stream->peer()));
+        runtime::log::warn("state", "'{}': a page of the key-value store from {} is malformed",
+                           overlay_, to_string(fetching_->stream->peer()));
         // Ignore any further frames.
         fetching_->stream.reset();
         loop_.post(lifetime_.guard([this] { on_fetch_ended({}); }));
@@ -178,7 +178,7 @@ void StateCopies::on_fetch_ended(const Outcome<void>& outcome) {
     if (!fetching_) return;
     if (fetching_->is_whole) return finish(true);
     if (!outcome) {
-        runtime::log::info("state", "'{}': the copy of the shared map broke off: {}", overlay_,
+        runtime::log::info("state", "'{}': the copy of the key-value store broke off: {}", overlay_,
                            describe(outcome.error()));
     }
     fetching_->stream.reset();

@@ -158,7 +158,7 @@ void QueryRequests::on_gathered(Gathered gathered) {
 
 void QueryRequests::trace(const control::TraceEvent& wanted,
                           control::Reply<control::TraceView> reply) {
-    const auto event = key_of(wanted.event);
+    const auto event = event_key_of(wanted.event);
     if (!event) return reply(std::unexpected(event.error()));
     const auto targets = present_members(overlay_.node().membership());
     ask(targets, protocol::QuestionKind::trace, protocol::encode_trace_question(*event),

@@ -70,7 +70,7 @@ void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snap
     if (record == nullptr || !tables.has(sql::Table::records)) return;
     const Instant now = pump_.loop.now();
     for (const auto& [key, item] : record->items) {
-        if (item.is_tombstone || key == protocol::kStreamsKey) continue;
+        if (item.is_tombstone || protocol::is_hidden_key(key)) continue;
         rows.records.push_back({id, key, item.value,
                                 static_cast<std::int64_t>(item.version.value()),
                                 milliseconds(now - record_ages_.came_at(member, key))});

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/error.hpp"
+#include "base/event_batch.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "control/event_id.hpp"
+
+// Groups of workers, as the outside sees them: docs/reference/groups.md.
+namespace grapevine::control {
+
+struct WorkerSpec {
+    std::string topic;
+    std::string group;
+    std::uint32_t slots = 1;
+    std::optional<std::uint64_t> timeout_ms{};
+    std::vector<EventId> running{};  ///< The jobs that it has from an earlier session.
+};
+
+struct Job {
+    EventId id;
+    std::uint32_t attempt = 1;
+    WallTime published_at;
+    WallTime seen_at;
+    SharedBatch event;
+};
+/// Takes the jobs of a worker. A refusal is the last call: the overlay has stopped.
+using JobTaker = std::function<void(Outcome<std::vector<Job>>)>;
+
+struct JobAnswers {
+    std::vector<EventId> done;
+    std::vector<EventId> failed;
+};
+
+/// See protocol::Group::Departure.
+enum class WorkerEnd : std::uint8_t { closed, lost, dismissed };
+
+struct GroupView {
+    struct Host {
+        MemberId id;
+        std::string name;
+        std::uint64_t workers = 0;
+        std::uint64_t slots = 0;
+    };
+    std::string name;
+    std::string topic;
+    std::uint64_t workers = 0;
+    std::uint64_t slots = 0;
+    std::vector<Host> hosts{};
+    std::uint64_t waiting = 0;
+    std::uint64_t running = 0;
+    std::optional<std::int64_t> oldest_age_ms{};
+    std::uint64_t failing = 0;
+    std::uint64_t failures_max = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t bytes_max = 0;
+    std::uint64_t done = 0;  ///< This and the next two count on this daemon only.
+    std::uint64_t failed = 0;
+    std::uint64_t dropped = 0;
+    bool is_established = false;
+    bool is_catching_up = false;
+};
+
+/// The groups of a native overlay. Called on its thread. The caller numbers the workers.
+class OverlayGroups {
+public:
+    virtual ~OverlayGroups() = default;
+
+    /// Adds a worker, or changes its slots.
+    virtual Outcome<void> put_worker(std::uint64_t worker, const WorkerSpec& spec,
+                                     JobTaker take) = 0;
+    virtual Outcome<void> answer_jobs(std::uint64_t worker, const JobAnswers& answers) = 0;
+    virtual void end_worker(std::uint64_t worker, WorkerEnd end) = 0;
+    [[nodiscard]] virtual std::vector<GroupView> list_groups() const = 0;
+    /// Removes the groups with this name, or the one with this topic too. Returns them as they
+    /// were.
+    virtual Outcome<std::vector<GroupView>> retire_groups(
+        const std::string& name, const std::optional<std::string>& topic) = 0;
+};
+
+}  // namespace grapevine::control

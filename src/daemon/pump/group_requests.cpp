@@ -1,0 +1,148 @@
+#include "daemon/pump/group_requests.hpp"
+
+#include <fmt/core.h>
+#include <utility>
+
+#include "daemon/pump/event_ids.hpp"
+#include "overlay/group_reports.hpp"
+#include "runtime/log.hpp"
+#include "wire/limits.hpp"
+
+namespace grapevine::daemon {
+namespace {
+
+Outcome<std::vector<protocol::EventKey>> job_keys_of(const std::vector<control::EventId>& ids) {
+    std::vector<protocol::EventKey> keys;
+    keys.reserve(ids.size());
+    for (const control::EventId& id : ids) {
+        keys.push_back(GV_TRY(event_key_of(id)));
+        if (id.channel == 0 && id.sequence <= kJobSequenceMax) continue;
+        return refuse(Refusal::Code::invalid, "there can be no job with this id",
+                      "copy it from the item `job`");
+    }
+    return keys;
+}
+
+}  // namespace
+
+Outcome<void> GroupRequests::put_worker(std::uint64_t worker, const control::WorkerSpec& spec,
+                                        control::JobTaker take) {
+    GV_TRY_VOID(pump_.overlay.gates().check_may_change());
+    const auto running = GV_TRY(job_keys_of(spec.running));
+    protocol::Workers::Options options{.slots = spec.slots};
+    if (spec.timeout_ms) options.timeout = std::chrono::milliseconds(*spec.timeout_ms);
+    const Instant now = pump_.loop.now();
+    pump_.sync_wall_clock(now);
+    auto outcome = pump_.overlay.node(now)->groups(now)->put_worker(
+        now, protocol::WorkerId(worker), {spec.group, spec.topic}, options, running);
+    if (outcome) takers_[worker] = std::move(take);
+    pump_.drain();
+    return outcome;
+}
+
+Outcome<void> GroupRequests::answer_jobs(std::uint64_t worker, const control::JobAnswers& answers) {
+    const auto done = GV_TRY(job_keys_of(answers.done));
+    const auto failed = GV_TRY(job_keys_of(answers.failed));
+    const Instant now = pump_.loop.now();
+    const bool is_known =
+        pump_.overlay.node(now)->groups(now)->answer(now, protocol::WorkerId(worker), done, failed);
+    pump_.drain();
+    if (is_known) return {};
+    return refuse(Refusal::Code::not_found, "the worker has ended",
+                  "put it again, and repeat the answers", "part");
+}
+
+void GroupRequests::end_worker(std::uint64_t worker, control::WorkerEnd end) {
+    using enum protocol::Group::Departure;
+    takers_.erase(worker);
+    const Instant now = pump_.loop.now();
+    pump_.overlay.node(now)->groups(now)->remove_worker(now, protocol::WorkerId(worker),
+                                                        end == control::WorkerEnd::closed ? closed
+                                                        : end == control::WorkerEnd::lost
+                                                            ? lost
+                                                            : dismissed);
+    pump_.drain();
+}
+
+std::vector<control::GroupView> GroupRequests::list_groups() const {
+    return overlay::group_views(std::as_const(pump_.overlay).node(), pump_.loop.now());
+}
+
+Outcome<std::vector<control::GroupView>> GroupRequests::retire_groups(
+    const std::string& name, const std::optional<std::string>& topic) {
+    GV_TRY_VOID(pump_.overlay.gates().check_may_change());
+    const Instant now = pump_.loop.now();
+    pump_.sync_wall_clock(now);
+    const protocol::Node& node = std::as_const(pump_.overlay).node();
+    std::vector<wire::GroupId> ids;
+    std::vector<control::GroupView> views;
+    for (const auto& [id, entry] : node.groups().all()) {
+        control::GroupView view = overlay::view_of_group(node, now, entry);
+        if (view.name != name || topic.value_or(view.topic) != view.topic) continue;
+        if (!view.hosts.empty()) {
+            return refuse(
+                Refusal::Code::conflict,
+                fmt::format("the group '{}' has a worker on {}", name, view.hosts.front().name),
+                "stop its workers first", "group");
+        }
+        ids.push_back(id);
+        views.push_back(std::move(view));
+    }
+    if (ids.empty()) {
+        return refuse(Refusal::Code::not_found, fmt::format("there is no group '{}'", name),
+                      "list the groups and their topics with: grapevine groups", "group");
+    }
+    for (std::size_t index = 0; index < ids.size(); ++index) {
+        const auto retired = pump_.overlay.node(now)->groups(now)->retire(now, ids[index]);
+        pump_.drain_change();
+        GV_TRY_VOID(retired);
+        runtime::log::info("overlay", "'{}': group '{}' is retired, with {} unfinished jobs",
+                           pump_.overlay.settings().name, name,
+                           views[index].waiting + views[index].running);
+    }
+    return views;
+}
+
+void GroupRequests::on_assigned(protocol::Assignment assignment) {
+    unsent_[assignment.worker.value()].push_back({id_of(assignment.id), assignment.attempt,
+                                                  assignment.job.published_at, runtime::wall_now(),
+                                                  std::move(assignment.job.event)});
+}
+
+void GroupRequests::flush() {
+    for (auto& [worker, jobs] : std::exchange(unsent_, {})) takers_.at(worker)(std::move(jobs));
+}
+
+bool GroupRequests::hand_over() {
+    const Instant now = pump_.loop.now();
+    pump_.overlay.node(now)->groups(now)->hand_over(now);
+    for (const auto& [worker, take] : takers_) {
+        pump_.overlay.node(now)->groups(now)->remove_worker(now, protocol::WorkerId(worker),
+                                                            protocol::Group::Departure::dismissed);
+    }
+    pump_.drain();
+    disconnect_workers();
+    return std::as_const(pump_.overlay).node().groups().is_handed_over(now);
+}
+
+void GroupRequests::log_endangered_jobs() const {
+    const Instant now = pump_.loop.now();
+    for (const auto& [id, entry] : std::as_const(pump_.overlay).node().groups().all()) {
+        const protocol::Group& group = *entry.group;
+        const protocol::Group::Status status = group.status(now);
+        const bool is_safe = group.hosts().successor() != kNobody && group.is_handed_over(now);
+        if (is_safe || status.waiting + status.running == 0) continue;
+        runtime::log::warn("overlay",
+                           "'{}': no other daemon has confirmed that it has the {} unfinished jobs "
+                           "of group '{}', so they may be lost",
+                           pump_.overlay.settings().name, status.waiting + status.running,
+                           group.definition().name);
+    }
+}
+
+void GroupRequests::disconnect_workers() {
+    for (const auto& [worker, take] : std::exchange(takers_, {}))
+        take(refuse(Refusal::Code::unavailable, "the overlay has stopped", ""));
+}
+
+}  // namespace grapevine::daemon

@@ -1,0 +1,108 @@
+#include "overlay/group_reports.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <tuple>
+#include <utility>
+
+#include "control/clients.hpp"
+#include "control/members.hpp"
+
+namespace grapevine::overlay {
+namespace {
+
+std::string job_id_text(const protocol::EventKey& job) {
+    return control::format_event_id(
+        {control::id_text(job.stream.publisher), job.stream.epoch.value(), job.sequence.value()});
+}
+
+}  // namespace
+
+control::GroupView view_of_group(const protocol::Node& node, Instant now,
+                                 const protocol::Groups::Entry& entry) {
+    const protocol::Group& group = *entry.group;
+    const protocol::Group::Status status = group.status(now);
+    control::GroupView view{.name = group.definition().name,
+                            .topic = group.definition().pattern,
+                            .waiting = status.waiting,
+                            .running = status.running,
+                            .failing = status.failing,
+                            .failures_max = status.failures_max,
+                            .bytes = status.bytes,
+                            .bytes_max = status.bytes_max,
+                            .done = status.counters.done,
+                            .failed = status.counters.failed,
+                            .dropped = status.counters.dropped,
+                            .is_established = entry.is_established,
+                            .is_catching_up = status.is_catching_up};
+    if (status.oldest) {
+        const auto now_ms = static_cast<std::int64_t>(node.moment(now).unix_ms);
+        view.oldest_age_ms = now_ms - std::clamp<std::int64_t>(status.oldest->unix_ms, 0, now_ms);
+    }
+    const auto add = [&](MemberId host, std::uint64_t workers, std::uint64_t slots) {
+        view.hosts.push_back({host, node.membership().find(host)->record->name, workers, slots});
+        view.workers += workers;
+        view.slots += slots;
+    };
+    if (group.workers().count() > 0)
+        add(node.membership().self(), group.workers().count(), group.workers().slots());
+    for (const auto& [host, presence] : group.hosts().presence()) {
+        if (group.hosts().is_peer(host)) add(host, presence.workers, presence.slots);
+    }
+    std::ranges::stable_sort(view.hosts, {}, &control::GroupView::Host::name);
+    return view;
+}
+
+std::vector<control::GroupView> group_views(const protocol::Node& node, Instant now) {
+    std::vector<control::GroupView> views;
+    for (const auto& [id, entry] : node.groups().all())
+        views.push_back(view_of_group(node, now, entry));
+    std::ranges::sort(views, {}, [](const auto& view) { return std::tie(view.name, view.topic); });
+    return views;
+}
+
+void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
+                                std::vector<control::Condition>& present) {
+    using enum control::ConditionKind;
+    const protocol::Groups& groups = overlay.node().groups();
+    const std::set<wire::GroupId> had_backlog = std::exchange(with_backlog_, {});
+    for (const auto& [id, entry] : groups.all()) {
+        const protocol::Group::Definition& group = entry.group->definition();
+        const protocol::Group::Status status = entry.group->status(now);
+        const auto add = [&](control::ConditionKind kind, std::string_view what, std::string cure) {
+            present.emplace_back(kind, control::ConditionPlace{overlay.settings().name, group.name},
+                                 fmt::format("group '{}' {}", group.name, what), std::move(cure));
+            if (!entry.is_established) present.back().severity = control::Severity::warning;
+        };
+        if (status.waiting > 0 && now >= status.had_workers_at + kWorkersAwayMax) {
+            add(group_without_workers, "has waiting jobs, and no worker",
+                "start a worker, or discard its jobs with: grapevine retire --group " + group.name);
+        }
+        if (status.bytes > status.bytes_max / (had_backlog.contains(id) ? 3 : 2)) {
+            with_backlog_.insert(id);
+            add(group_backlog, "has a backlog that has filled half of its memory",
+                "start more workers, or raise retention_bytes; a full group drops its oldest jobs");
+        }
+        if (now < status.dropped_at + control::kLossWarningTime) {
+            add(group_dropping, "is full, and has dropped its oldest jobs",
+                "start more workers, or raise retention_bytes. `grapevine groups` on this host "
+                "counts them. This ends seven minutes after the last drop");
+        }
+        if (status.failures_max >= kFailuresOfWarning) {
+            add(group_job_failing,
+                fmt::format("has a job that keeps failing: {}", job_id_text(status.most_failed)),
+                "read the log of a worker; to give the job up, let the worker return normally");
+        }
+        for (const auto& [job, lease] : entry.group->workers().leases()) {
+            if (now < lease.since + kSlowJobTime) continue;
+            add(group_job_slow,
+                fmt::format("has a job that has run for over an hour: {}", job_id_text(job)),
+                "if the worker hangs, restart it, and give it a timeout");
+            break;
+        }
+        if (const auto obstacle = groups.find_obstacle(group.pattern))
+            add(group_impaired, "can miss jobs: " + obstacle->message, obstacle->cure);
+    }
+}
+
+}  // namespace grapevine::overlay

@@ -1,0 +1,185 @@
+#include "protocol/groups/job_stream.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <iterator>
+
+#include "wire/limits.hpp"
+
+namespace grapevine::protocol {
+namespace {
+
+std::size_t cost_of_job(const JobStream::Job& job) {
+    return job.event.view().size() - BatchEntry::kHeadBytes + JobStream::kJobOverheadBytes;
+}
+
+void append_row(std::vector<wire::JobSpan>& spans, std::uint64_t at, const wire::JobRow& row) {
+    const bool continues = !spans.empty() && spans.back().last + 1 == at &&
+                           spans.back().row == row && at - spans.back().first < kBegunJobsMax;
+    if (continues) {
+        spans.back().last = at;
+    } else {
+        spans.push_back({at, at, row});
+    }
+}
+
+}  // namespace
+
+bool JobStream::extend(Range known) {
+    if (known_.first != 0 && known.first >= known_.first && known.last <= known_.last) return false;
+    known_.first = known_.first == 0 ? known.first : std::min(known_.first, known.first);
+    known_.last = std::max(known_.last, known.last);
+    return true;
+}
+
+void JobStream::pass(std::uint64_t sequence) {
+    if (passed_.first == 0 || passed_.last + 1 != sequence) passed_.first = sequence;
+    passed_.last = sequence;
+}
+
+bool JobStream::add(std::uint64_t sequence, WallTime published_at, const BatchEntry& event) {
+    if (passed_.first != 0 && passed_.last + 1 == sequence) skip(std::exchange(passed_, {}));
+    if (finished_at(sequence) || jobs_.contains(sequence)) return false;
+    extend({sequence, sequence});
+    // A copy, because a small job would otherwise keep its whole run in memory.
+    const auto added =
+        jobs_.emplace_hint(jobs_.end(), sequence, Job{published_at, SharedBatch::of(event)});
+    totals_.bytes += cost_of_job(added->second);
+    cursor_ = std::min(cursor_, sequence);
+    return true;
+}
+
+bool JobStream::finish(Range range) {
+    begun_ = std::max(begun_, range.first);
+    return skip(range);
+}
+
+bool JobStream::skip(Range range) {
+    if (const auto had = finished_at(range.first); had && had->last >= range.last) return false;
+    extend(range);
+    for (auto job = jobs_.lower_bound(range.first);
+         job != jobs_.end() && job->first <= range.last;) {
+        totals_.bytes -= cost_of_job(job->second);
+        job = jobs_.erase(job);
+    }
+    for (auto row = rows_.lower_bound(range.first);
+         row != rows_.end() && row->first <= range.last;) {
+        count(row->second, -1);
+        row = rows_.erase(row);
+    }
+    if (const auto before = finished_at(range.first - 1)) range.first = before->first;
+    for (auto joined = finished_.lower_bound(range.first);
+         joined != finished_.end() && joined->first <= range.last + 1;) {
+        range.last = std::max(range.last, joined->second);
+        finished_count_ -= joined->second - joined->first + 1;
+        joined = finished_.erase(joined);
+    }
+    finished_.emplace(range.first, range.last);
+    finished_count_ += range.last - range.first + 1;
+    return true;
+}
+
+bool JobStream::merge(std::uint64_t sequence, const wire::JobRow& row) {
+    if (finished_at(sequence)) return false;
+    if (const wire::JobRow* const held = this->row(sequence)) {
+        if (row <= *held) return false;
+        count(*held, -1);
+    }
+    rows_[sequence] = row;
+    count(row, 1);
+    extend({sequence, sequence});
+    begun_ = std::max(begun_, sequence);
+    return true;
+}
+
+void JobStream::count(const wire::JobRow& row, int change) {
+    if (row.is_resting) return;
+    for (auto* const load : {&load_, &totals_.load}) {
+        std::uint32_t& held = (*load)[row.holder];
+        held += static_cast<std::uint32_t>(change);
+        if (held == 0) load->erase(row.holder);
+    }
+}
+
+void JobStream::forget(std::uint64_t sequence) {
+    if (const auto job = jobs_.extract(sequence)) totals_.bytes -= cost_of_job(job.mapped());
+}
+
+std::uint64_t JobStream::next_to_begin() {
+    for (auto job = jobs_.lower_bound(cursor_); job != jobs_.end(); ++job) {
+        cursor_ = job->first;
+        if (!rows_.contains(cursor_)) return cursor_;
+    }
+    return 0;
+}
+
+std::optional<JobStream::Range> JobStream::finished_at(std::uint64_t sequence) const {
+    auto range = finished_.upper_bound(sequence);
+    if (range == finished_.begin() || (--range)->second < sequence) return std::nullopt;
+    return Range{range->first, range->second};
+}
+
+std::optional<JobStream::Range> JobStream::hole_from(std::uint64_t sequence) const {
+    if (!has_holes()) return std::nullopt;
+    std::uint64_t at = std::max(sequence, known_.first);
+    if (const auto range = finished_at(at)) at = range->last + 1;
+    auto job = jobs_.lower_bound(at);
+    auto range = finished_.lower_bound(at);
+    while (at <= known_.last) {
+        const std::uint64_t next_job = job == jobs_.end() ? known_.last + 1 : job->first;
+        const std::uint64_t next_range = range == finished_.end() ? known_.last + 1 : range->first;
+        if (at < std::min(next_job, next_range))
+            return Range{at, std::min(next_job, next_range) - 1};
+        at = 1 + (at == next_job ? (job++)->first : (range++)->second);
+    }
+    return std::nullopt;
+}
+
+std::vector<wire::JobSpan> JobStream::spans() const {
+    std::vector<wire::JobSpan> all;
+    auto range = finished_.begin();
+    const auto append_finished_to = [&](std::uint64_t limit) {
+        for (; range != finished_.end() && range->first <= limit; ++range)
+            all.push_back({range->first, range->second});
+    };
+    for (const auto& [sequence, row] : rows_) {
+        append_finished_to(sequence);
+        append_row(all, sequence, row);
+    }
+    append_finished_to(begun_);
+    return all;
+}
+
+std::vector<wire::JobSpan> JobStream::spans(const std::vector<std::uint64_t>& changed) const {
+    std::vector<wire::JobSpan> all;
+    // With this range, the receiver frees its copies of the jobs of other hosts without delay.
+    const Range oldest = finished_at(known_.first).value_or(Range());
+    if (oldest.first != 0) all.push_back({oldest.first, oldest.last});
+    std::uint64_t covered = oldest.last;
+    for (const std::uint64_t sequence : changed) {
+        if (sequence <= covered) continue;
+        covered = sequence;
+        if (const wire::JobRow* const held = row(sequence)) {
+            append_row(all, sequence, *held);
+        } else if (const auto range = finished_at(sequence)) {
+            all.push_back({range->first, range->last});
+            covered = range->last;
+        }
+    }
+    return all;
+}
+
+void JobStream::check_invariants() const {
+    std::uint64_t count = 0;
+    std::uint64_t lowest = known_.first;
+    for (const auto& [first, last] : finished_) {
+        assert(lowest <= first && first <= last && last <= known_.last);
+        assert(jobs_.lower_bound(first) == jobs_.upper_bound(last));
+        assert(rows_.lower_bound(first) == rows_.upper_bound(last));
+        count += last - first + 1;
+        lowest = last + 2;
+    }
+    assert(count == finished_count_);
+}
+
+}  // namespace grapevine::protocol

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/event_batch.hpp"
+#include "protocol/find.hpp"
+#include "wire/messages.hpp"
+
+namespace grapevine::protocol {
+
+/// The sums over all streams of one group.
+struct JobTotals {
+    std::size_t bytes = 0;
+    std::map<MemberId, std::uint32_t> load;  ///< By holder: the rows that do not rest.
+};
+
+/// One publisher's jobs of one group: their state, which members merge, and the copies here.
+///
+/// An event is *finished* (which includes those that are no jobs), or has a *row*, or has not
+/// begun. A merge takes the union of what is finished, and the greater row. So it never matters in
+/// which order members learn things. An unfinished event between the first and the last job, of
+/// which we have no copy, is a *hole*.
+class JobStream {
+public:
+    struct Job {
+        WallTime published_at;
+        SharedBatch event;
+    };
+    struct Range {
+        std::uint64_t first = 0;
+        std::uint64_t last = 0;
+    };
+    /// The memory of a job besides its topic and payload: a node of a map, and two allocations.
+    static constexpr std::size_t kJobOverheadBytes = 160;
+
+    /// `totals` outlives it.
+    explicit JobStream(JobTotals& totals) : totals_(totals) {}
+
+    // These return whether anything was new.
+    /// Jobs exist at both ends of the range.
+    bool extend(Range known);
+    bool add(std::uint64_t sequence, WallTime published_at, const BatchEntry& event);
+    bool finish(Range range);
+    bool merge(std::uint64_t sequence, const wire::JobRow& row);
+    /// Like `finish`, for events that no other member needs to be informed of.
+    bool skip(Range range);
+    /// This event is no job. That is stored only if a job follows it.
+    void pass(std::uint64_t sequence);
+    /// Frees our copy, which leaves a hole.
+    void forget(std::uint64_t sequence);
+
+    /// The oldest job here without a row; 0 if there is none.
+    [[nodiscard]] std::uint64_t next_to_begin();
+    /// The finished events around this one.
+    [[nodiscard]] std::optional<Range> finished_at(std::uint64_t sequence) const;
+    [[nodiscard]] std::optional<Range> hole_from(std::uint64_t sequence) const;
+    [[nodiscard]] bool has_holes() const {
+        return finished_count_ + jobs_.size() <= known_.last - known_.first;
+    }
+    /// The whole state.
+    [[nodiscard]] std::vector<wire::JobSpan> spans() const;
+    /// The state of these sorted events, and the oldest finished ones.
+    [[nodiscard]] std::vector<wire::JobSpan> spans(const std::vector<std::uint64_t>& changed) const;
+
+    [[nodiscard]] Range known() const { return known_; }
+    [[nodiscard]] const std::map<std::uint64_t, Job>& jobs() const { return jobs_; }
+    [[nodiscard]] const std::map<std::uint64_t, wire::JobRow>& rows() const { return rows_; }
+    [[nodiscard]] const wire::JobRow* row(std::uint64_t at) const { return find_value(rows_, at); }
+    [[nodiscard]] const std::map<MemberId, std::uint32_t>& load() const { return load_; }
+    void check_invariants() const;
+
+private:
+    void count(const wire::JobRow& row, int change);
+
+    JobTotals& totals_;
+    Range known_;                                      ///< Zeros before the first `extend`.
+    std::map<std::uint64_t, std::uint64_t> finished_;  ///< First to last; no two ranges touch.
+    std::uint64_t finished_count_ = 0;
+    std::map<std::uint64_t, wire::JobRow> rows_;
+    std::map<MemberId, std::uint32_t> load_;
+    std::map<std::uint64_t, Job> jobs_;
+    Range passed_;
+    std::uint64_t begun_ = 0;   ///< Finished ranges that begin later have no job in them.
+    std::uint64_t cursor_ = 0;  ///< The jobs here before it have rows.
+};
+
+}  // namespace grapevine::protocol

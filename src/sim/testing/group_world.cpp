@@ -1,0 +1,463 @@
+#include "sim/testing/group_world.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <utility>
+
+#include "sim/testing.hpp"
+
+namespace grapevine::sim {
+namespace {
+
+using Departure = protocol::Group::Departure;
+
+Bytes payload_of_job(GroupWorld::JobNumber job, std::size_t bytes) {
+    Bytes payload;
+    Writer(payload).integer(job);
+    Random random(job);
+    while (payload.size() < bytes) payload.push_back(static_cast<std::uint8_t>(random.next()));
+    return payload;
+}
+
+GroupWorld::JobNumber number_in(ByteView payload) {
+    return Reader(payload).integer<std::uint64_t>("job").value();
+}
+
+/// Gives the groups of a host one input.
+template <typename Call>
+auto with_groups(World& world, HostIndex host, Call call) {
+    return world.command(host, "groups", [&](overlay::Overlay& overlay, Instant now) {
+        return call(*overlay.node(now)->groups(now).operator->(), now);
+    });
+}
+
+}  // namespace
+
+GroupWorld::GroupWorld(WorldConfig config) : world(std::move(config)) {
+    world.on_act([this](HostIndex host, const overlay::Overlay::Action& action) {
+        if (const auto* const job = std::get_if<protocol::Assignment>(&action)) begin(host, *job);
+    });
+    world.on_deliver([this](HostIndex host, const protocol::Event& event) {
+        if (event.topic != "order.new") return;
+        const auto job = only_at_.find(number_in(*event.payload));
+        if (job != only_at_.end() && job->second != host) only_at_.erase(job);
+    });
+}
+
+// -- Workers --
+
+std::size_t GroupWorld::hire(HostIndex host, Program program) {
+    fates_[program.group];
+    workers_.push_back({host, std::move(program)});
+    serve(workers_.size() - 1);
+    return workers_.size() - 1;
+}
+
+void GroupWorld::serve(std::size_t number) {
+    Worker& worker = workers_[number];
+    if (worker.has_ended) return;
+    if (worker.id == protocol::WorkerId() && world.is_member(worker.host) &&
+        !stopping_.contains(worker.host)) {
+        worker.id = protocol::WorkerId(++last_id_);
+        connect(worker);
+    }
+    report(worker);
+    world.at(world.now() + std::chrono::seconds(2), [this, number] { serve(number); });
+}
+
+void GroupWorld::connect(Worker& worker) {
+    std::vector<protocol::EventKey> claimed = worker.done;
+    claimed.insert(claimed.end(), worker.failed.begin(), worker.failed.end());
+    for (const auto& [id, job] : worker.running) claimed.push_back(id);
+    const auto put = with_groups(world, worker.host, [&](protocol::Groups& groups, Instant now) {
+        return groups.put_worker(
+            now, worker.id, {worker.program.group, kPattern},
+            {worker.is_closing ? 0 : worker.program.slots, worker.program.timeout}, claimed);
+    });
+    if (!put) finding_ = describe(put.error());
+}
+
+void GroupWorld::report(Worker& worker) {
+    if (worker.id == protocol::WorkerId()) return;
+    const auto done = std::exchange(worker.done, {});
+    const auto failed = std::exchange(worker.failed, {});
+    with_groups(world, worker.host, [&](protocol::Groups& groups, Instant now) {
+        return groups.answer(now, worker.id, done, failed);
+    });
+    if (!worker.is_closing || !worker.running.empty()) return;
+    worker.has_ended = true;
+    remove(worker, Departure::closed);
+}
+
+void GroupWorld::remove(Worker& worker, Departure departure) {
+    const protocol::WorkerId id = std::exchange(worker.id, {});
+    if (id == protocol::WorkerId()) return;
+    with_groups(world, worker.host, [&](protocol::Groups& groups, Instant now) {
+        groups.remove_worker(now, id, departure);
+        return true;
+    });
+}
+
+void GroupWorld::close(std::size_t worker) {
+    workers_[worker].is_closing = true;
+    if (workers_[worker].id != protocol::WorkerId()) connect(workers_[worker]);
+    report(workers_[worker]);
+}
+
+void GroupWorld::kill(std::size_t worker) {
+    Worker& killed = workers_[worker];
+    killed.has_ended = true;
+    for (const auto& [id, job] : killed.running) fates_[killed.program.group][job].may_begin = true;
+    remove(killed, Departure::lost);
+}
+
+void GroupWorld::begin(HostIndex host, const protocol::Assignment& assignment) {
+    const auto worker = std::ranges::find(workers_, assignment.worker, &Worker::id);
+    const Program& program = worker->program;
+    const ByteView payload = assignment.job.event.front().payload;
+    const JobNumber job = number_in(payload);
+    Fate& fate = fates_[program.group][job];
+    if (!std::ranges::equal(payload, payload_of_job(job, payload.size())))
+        finding_ = fmt::format("job {} has another payload", job);
+    if (!fate.may_begin && !fate.is_excused && finding_.empty()) {
+        finding_ = fmt::format("{}: job {} of {} begins on host {}, after host {} at {}",
+                               seconds(world.now().time_since_epoch()), job, program.group, host,
+                               fate.last_host, seconds(fate.begun_at.time_since_epoch()));
+    }
+    if (!program.timeout && worker->running.size() >= program.slots)
+        finding_ = "a worker has more jobs than slots";
+    const bool hangs = program.hangs && program.hangs(job, assignment.attempt);
+    const bool fails = program.fails && program.fails(job, assignment.attempt);
+    fate = {fate.begun + 1, fate.done,    assignment.attempt,       host,
+            world.now(),    fate.done_at, hangs && program.timeout, fate.is_excused};
+    worker->running[assignment.id] = job;
+    if (hangs) return;
+    const auto number = static_cast<std::size_t>(worker - workers_.begin());
+    world.at(world.now() + program.job_time, [this, number, id = assignment.id, job, fails] {
+        Worker& busy = workers_[number];
+        if (busy.has_ended) return;
+        busy.running.erase(id);
+        (fails ? busy.failed : busy.done).push_back(id);
+        Fate& ended = fates_[busy.program.group][job];
+        ended.may_begin |= fails;
+        if (!fails && ended.done++ == 0) ended.done_at = world.now();
+        report(busy);
+    });
+}
+
+// -- Publishers and faults --
+
+GroupWorld::JobNumber GroupWorld::publish(HostIndex host, std::size_t bytes) {
+    const JobNumber job = published_at_.size();
+    published_at_.push_back(world.now());
+    only_at_[job] = host;
+    if (!world.publish(host, "order.new", payload_of_job(job, bytes)) ||
+        !world.publish(host, "other", {1}))
+        finding_ = "a publisher was refused";
+    return job;
+}
+
+void GroupWorld::flood(HostIndex host) {
+    constexpr std::size_t kBytes = 12'000;
+    for (std::size_t sent = 0; sent < 2 * world.config().protocol.retention_bytes; sent += kBytes) {
+        if (!world.publish(host, "other", Bytes(kBytes))) finding_ = "a publisher was refused";
+        world.run_for(std::chrono::milliseconds(10));
+    }
+}
+
+void GroupWorld::stop(HostIndex host, Crash end) {
+    stopping_.insert(host);
+    for (Worker& worker : workers_) {
+        if (worker.host == host) remove(worker, Departure::dismissed);
+    }
+    const auto is_handed_over = [&] {
+        return world.command(host, "hand over", [](overlay::Overlay& overlay, Instant now) {
+            overlay.node(now)->bus(now)->hand_over(now);
+            overlay.node(now)->groups(now)->hand_over(now);
+            return overlay.node().bus().is_handed_over() &&
+                   overlay.node().groups().is_handed_over(now);
+        });
+    };
+    world.run_until(is_handed_over, std::chrono::seconds(2), std::chrono::milliseconds(20));
+    world.leave(host);
+    world.run_for(std::chrono::milliseconds(300));
+    world.kill(host, end);
+    stopping_.erase(host);
+}
+
+void GroupWorld::crash(HostIndex host, Crash crash) {
+    world.kill(host, crash);
+    for (std::size_t number = 0; number < workers_.size(); ++number) {
+        if (workers_[number].host != host) continue;
+        workers_[number].id = {};
+        if (crash != Crash::process) kill(number);
+    }
+    for (auto& [group, jobs] : fates_) {
+        for (auto& [job, fate] : jobs) fate.may_begin |= fate.last_host == host && is_recent(fate);
+    }
+    for (const auto& [job, publisher] : only_at_) {
+        if (publisher == host) lost_.insert(job);
+    }
+}
+
+void GroupWorld::excuse_partition() {
+    for (auto& [group, jobs] : fates_) {
+        for (JobNumber job = 0; job < published_at_.size(); ++job)
+            jobs[job].is_excused |= is_recent(jobs[job]);
+    }
+}
+
+// A second is ample for a note and its repetitions.
+bool GroupWorld::is_recent(const Fate& fate) const {
+    return fate.done == 0 || world.now() < fate.done_at + std::chrono::seconds(1);
+}
+
+// -- Results --
+
+std::size_t GroupWorld::count_unfinished() const {
+    std::size_t count = 0;
+    for (const auto& [group, jobs] : fates_) {
+        for (JobNumber job = 0; job < published_at_.size(); ++job) {
+            if (!lost_.contains(job) && (!jobs.contains(job) || jobs.at(job).done == 0)) ++count;
+        }
+    }
+    return count;
+}
+
+std::string GroupWorld::finish(Duration limit) {
+    constexpr Duration kStep = std::chrono::milliseconds(500);
+    if (!world.run_until([&] { return count_unfinished() == 0; }, limit, kStep))
+        return fmt::format("{} jobs are lost", count_unfinished());
+    world.run_for(protocol::GroupHosts::kSilence + std::chrono::seconds(10));
+    for (const HostIndex host : world.members()) {
+        for (const auto& [id, entry] : world.overlay(host).node().groups().all()) {
+            if (entry.group->status(world.clock(host)).bytes > 0)
+                return fmt::format("host {} keeps jobs", host);
+        }
+    }
+    return finding_ + violations_of(world);
+}
+
+Duration GroupWorld::slowest() const {
+    Duration longest{};
+    for (const auto& [group, jobs] : fates_) {
+        for (const auto& [job, fate] : jobs)
+            longest = std::max(longest, fate.done_at - published_at_[job]);
+    }
+    return longest;
+}
+
+const protocol::Group& GroupWorld::group(HostIndex host) const {
+    return *world.overlay(host).node().groups().all().begin()->second.group;
+}
+
+// -- Scenarios --
+
+namespace {
+
+using std::chrono::milliseconds;
+
+/// A few hosts with two groups, and one fault after the other under a flow of jobs.
+class Weather {
+public:
+    explicit Weather(std::uint64_t seed) : groups(config_of(seed)) {}
+
+    bool start() {
+        if (!start_and_converge(world_)) return false;
+        // The first host only publishes.
+        for (HostIndex host = 1; host < world_.size(); ++host) staff(host);
+        flow();
+        return true;
+    }
+    void mild_fault() {
+        const HostIndex host = pick_host();
+        switch (random_.below(6)) {
+            case 0:
+                dismiss(host);
+                world_.run_for(milliseconds(random_.below(3000)));
+                return staff(host);
+            case 1:
+                for (const std::size_t worker : std::exchange(staff_[host], {}))
+                    groups.kill(worker);
+                return staff(host);
+            case 2:
+                return restart(host, Crash::process);
+            case 3:
+                return replace(host);
+            case 4:
+                return partition(milliseconds(random_.below(15'000)));
+            default:
+                for (int job = 0; job < 60; ++job) groups.publish(host);
+        }
+    }
+    void harsh_fault() {
+        if (random_.chance(0.3)) {
+            groups.excuse_partition();
+            return partition(std::chrono::seconds(45));
+        }
+        const HostIndex host = pick_host();
+        const Crash crash = random_.chance(0.5) ? Crash::process : Crash::power;
+        groups.crash(host, crash);
+        world_.run_for(milliseconds(random_.chance(0.5) ? 500 : 45'000));
+        world_.start(host);
+        if (crash == Crash::process) return;
+        staff_[host].clear();
+        staff(host);
+    }
+    void replace(HostIndex host) {
+        dismiss(host);
+        restart(host, Crash::disk_lost);
+        staff(host);
+    }
+    void pause() {
+        world_.run_until([&] { return world_.has_converged(); }, std::chrono::seconds(90));
+        world_.run_for(milliseconds(2000 + random_.below(2000)));
+    }
+    std::string finish() {
+        is_flowing_ = false;
+        return groups.finish();
+    }
+
+    GroupWorld groups;
+    bool has_failures = true;
+
+private:
+    static WorldConfig config_of(std::uint64_t seed) {
+        WorldConfig config = world_config(3 + seed % 3, protocol::Profile::lan, seed);
+        config.network.loss = seed % 2 == 0 ? 0 : 0.05;
+        config.network.duplicate = 0.02;
+        return config;
+    }
+    HostIndex pick_host() { return static_cast<HostIndex>(random_.below(world_.size())); }
+    void flow() {
+        if (!is_flowing_) return;
+        const HostIndex host = random_.chance(0.7) ? 0 : pick_host();
+        if (world_.is_member(host) && host != stopping_)
+            groups.publish(host, random_.chance(0.02) ? 5000 : 40);
+        world_.at(world_.now() + milliseconds(random_.below(200)), [this] { flow(); });
+    }
+    void staff(HostIndex host) {
+        const auto fails = [this](GroupWorld::JobNumber job, std::uint32_t attempt) {
+            return has_failures && job % 37 == 0 && attempt < 3;
+        };
+        const auto slots = static_cast<std::uint32_t>(1 + random_.below(3));
+        staff_[host] = {
+            groups.hire(host, {.slots = slots, .job_time = milliseconds(150), .fails = fails}),
+            groups.hire(host, {.group = "auditors", .job_time = milliseconds(2)})};
+    }
+    void dismiss(HostIndex host) {
+        for (const std::size_t worker : std::exchange(staff_[host], {})) {
+            groups.close(worker);
+            world_.run_until([&] { return groups.has_ended(worker); }, std::chrono::seconds(10));
+        }
+    }
+    void restart(HostIndex host, Crash end) {
+        stopping_ = host;
+        groups.stop(host, end);
+        world_.run_for(milliseconds(random_.below(3000)));
+        world_.start(host);
+        stopping_ = kNoHost;
+    }
+    void partition(Duration duration) {
+        world_.partition(random_.chance(0.5) ? std::vector<HostIndex>{pick_host()}
+                                             : std::vector<HostIndex>{0, 1});
+        world_.run_for(duration);
+        world_.heal();
+    }
+
+    World& world_ = groups.world;
+    Random& random_ = world_.random();
+    std::map<HostIndex, std::vector<std::size_t>> staff_;
+    HostIndex stopping_ = kNoHost;
+    bool is_flowing_ = true;
+};
+
+std::string groups_in_weather(std::uint64_t seed, double harsh_share) {
+    Weather weather(seed);
+    if (!weather.start()) return "the hosts do not converge";
+    for (int fault = 0; fault < 10; ++fault) {
+        weather.pause();
+        weather.groups.world.random().chance(harsh_share) ? weather.harsh_fault()
+                                                          : weather.mild_fault();
+    }
+    return weather.finish();
+}
+
+}  // namespace
+
+std::string groups_in_mild_weather(std::uint64_t seed) {
+    return groups_in_weather(seed, 0);
+}
+
+std::string groups_in_harsh_weather(std::uint64_t seed) {
+    return groups_in_weather(seed, 0.4);
+}
+
+std::string replaced_hosts(std::uint64_t seed) {
+    Weather weather(seed);
+    weather.has_failures = false;
+    if (!weather.start()) return "the hosts do not converge";
+    for (HostIndex host = 0; host < weather.groups.world.size(); ++host) {
+        weather.pause();
+        for (int job = 0; job < 20; ++job) weather.groups.publish(host);
+        weather.replace(host);
+    }
+    if (std::string finding = weather.finish(); !finding.empty()) return finding;
+    const Duration slowest = weather.groups.slowest();
+    return slowest < std::chrono::seconds(20) ? ""
+                                              : fmt::format("a job took {} s", seconds(slowest));
+}
+
+std::string restarts_with_a_backlog(std::uint64_t seed) {
+    WorldConfig config = world_config(3, protocol::Profile::lan, seed);
+    config.protocol.retention_bytes = 1U << 20U;
+    GroupWorld groups(config);
+    World& world = groups.world;
+    if (!start_and_converge(world)) return "the hosts do not converge";
+    groups.close(groups.hire(1, {}));
+    world.run_for(std::chrono::seconds(2));
+    for (int job = 0; job < 200; ++job) groups.publish(0, job % 50 == 0 ? 100'000 : 200);
+    groups.flood(0);
+    world.network().configure({.loss = 0.05});
+    for (HostIndex host = 0; host < world.size(); ++host) {
+        groups.stop(host, seed % 2 == 0 ? Crash::process : Crash::disk_lost);
+        world.start(host);
+        world.run_until([&] { return world.has_converged(); }, std::chrono::seconds(60));
+        world.run_for(milliseconds(seed % 4 < 2 ? 0 : 2000));
+    }
+    groups.hire(2, {.slots = 4});
+    return groups.finish();
+}
+
+std::string owner_restarts(std::uint64_t seed) {
+    GroupWorld groups(world_config(4, protocol::Profile::lan, seed));
+    World& world = groups.world;
+    if (!start_and_converge(world)) return "the hosts do not converge";
+    groups.hire(1, {.slots = 8, .job_time = std::chrono::seconds(20)});
+    world.run_for(std::chrono::seconds(2));
+    for (int job = 0; job < 16; ++job) groups.publish(0);
+    world.run_for(milliseconds(20));
+    // Only the host that runs the first jobs knows of them, and its notes are slow to arrive.
+    groups.crash(0, Crash::process);
+    world.clog(1, std::chrono::seconds(2));
+    groups.hire(2, {.slots = 16});
+    world.start(0);
+    return groups.finish();
+}
+
+std::string holder_without_copies(std::uint64_t seed) {
+    GroupWorld groups(world_config(3, protocol::Profile::lan, seed));
+    World& world = groups.world;
+    if (!start_and_converge(world)) return "the hosts do not converge";
+    groups.hire(1, {});
+    groups.hire(2, {});
+    world.run_for(std::chrono::seconds(2));
+    world.network().narrow(2, 600);
+    for (int job = 0; job < 20; ++job) groups.publish(0, 900);
+    const bool is_done =
+        world.run_until([&] { return groups.count_unfinished() == 0; }, std::chrono::seconds(20));
+    world.network().narrow(2, kDatagramBytesMax);
+    return is_done ? groups.finish() : "jobs are lost, or wait for a host that lacks them";
+}
+
+}  // namespace grapevine::sim

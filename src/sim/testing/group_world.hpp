@@ -1,0 +1,119 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/world.hpp"
+
+// Worlds with groups of workers. Scenarios return the first broken promise, or an empty text.
+namespace grapevine::sim {
+
+/// Runs workers as a library does, and checks the promise of groups: each job is done, and begins
+/// again only if its worker has failed, or its host has crashed or was out of reach for long.
+class GroupWorld {
+public:
+    using JobNumber = std::uint64_t;
+    struct Program {
+        std::string group = "mailers";
+        std::uint32_t slots = 1;
+        Duration job_time = std::chrono::milliseconds(50);
+        std::optional<Duration> timeout{};
+        /// Which attempts fail, and which never end.
+        std::function<bool(JobNumber job, std::uint32_t attempt)> fails{};
+        std::function<bool(JobNumber job, std::uint32_t attempt)> hangs{};
+    };
+    /// What has become of one job in one group.
+    struct Fate {
+        std::uint32_t begun = 0;
+        std::uint32_t done = 0;
+        std::uint32_t last_attempt = 0;
+        HostIndex last_host = kNoHost;
+        Moment begun_at{};
+        Moment done_at{};
+        bool may_begin = true;
+        bool is_excused = false;
+    };
+    static constexpr const char* kPattern = "order.*";
+
+    explicit GroupWorld(WorldConfig config);
+
+    /// Returns the number of the worker. It connects whenever its daemon runs.
+    std::size_t hire(HostIndex host, Program program);
+    /// Waits for its jobs, as a deploy does.
+    void close(std::size_t worker);
+    void kill(std::size_t worker);
+    [[nodiscard]] bool has_ended(std::size_t worker) const { return workers_[worker].has_ended; }
+
+    /// One event that is a job of each group, and one that is none.
+    JobNumber publish(HostIndex host, std::size_t bytes = 40);
+    /// Events of another topic displace all others of this host from the retention.
+    void flood(HostIndex host);
+    /// A clean stop, as the daemon makes it. With `Crash::disk_lost`, a new host replaces it.
+    void stop(HostIndex host, Crash end = Crash::process);
+    void crash(HostIndex host, Crash crash);
+    /// The sides of a long partition may repeat the jobs that are unfinished at its start.
+    void excuse_partition();
+
+    /// Runs until all is done, and then until a repetition would have shown.
+    [[nodiscard]] std::string finish(Duration limit = std::chrono::seconds(120));
+    [[nodiscard]] std::size_t count_unfinished() const;
+    [[nodiscard]] const Fate& fate(JobNumber job, const std::string& group = "mailers") {
+        return fates_[group][job];
+    }
+    /// The longest time from a publication to the end of its job.
+    [[nodiscard]] Duration slowest() const;
+    [[nodiscard]] const protocol::Group& group(HostIndex host) const;
+
+    World world;
+
+private:
+    struct Worker {
+        HostIndex host = 0;
+        Program program;
+        protocol::WorkerId id{};  ///< 0 without a connection.
+        std::map<protocol::EventKey, JobNumber> running{};
+        std::vector<protocol::EventKey> done{};  ///< Answers that no daemon has confirmed.
+        std::vector<protocol::EventKey> failed{};
+        bool is_closing = false;
+        bool has_ended = false;
+    };
+
+    /// Other hosts may not know yet that the job is done.
+    [[nodiscard]] bool is_recent(const Fate& fate) const;
+    void serve(std::size_t number);
+    void connect(Worker& worker);
+    void report(Worker& worker);
+    void remove(Worker& worker, protocol::Group::Departure departure);
+    void begin(HostIndex host, const protocol::Assignment& assignment);
+
+    std::vector<Worker> workers_;
+    std::uint64_t last_id_ = 0;
+    std::vector<Moment> published_at_;
+    std::map<JobNumber, HostIndex> only_at_;  ///< The jobs that have not left their publisher.
+    std::set<JobNumber> lost_;                ///< Those of them whose publisher has crashed.
+    std::set<HostIndex> stopping_;
+    std::map<std::string, std::map<JobNumber, Fate>> fates_;
+    std::string finding_;
+};
+
+/// Two groups under loss, deploys, failing jobs, restarts, replaced hosts and short partitions.
+/// No job is lost or done twice.
+std::string groups_in_mild_weather(std::uint64_t seed);
+/// Two groups under the faults of mild weather, crashes and long partitions.
+std::string groups_in_harsh_weather(std::uint64_t seed);
+/// All daemons restart in turn with a backlog that has left the retention, while datagrams get
+/// lost.
+std::string restarts_with_a_backlog(std::uint64_t seed);
+/// Each host is replaced under load, and no job waits for long.
+std::string replaced_hosts(std::uint64_t seed);
+/// The publisher's daemon crashes and returns, while its jobs run on other hosts.
+std::string owner_restarts(std::uint64_t seed);
+/// One of two hosts with workers gets no large datagrams, and so lacks the jobs that it is given.
+std::string holder_without_copies(std::uint64_t seed);
+
+}  // namespace grapevine::sim
