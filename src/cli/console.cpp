@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 #include <iostream>
+#include <ranges>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -99,6 +100,18 @@ std::string Console::as_output(std::string_view value) const {
         value.remove_prefix(std::min(end + 1, value.size()));
     }
     return shown;
+}
+
+Attempt<std::filesystem::path> find_program(const std::string& named, const Console& console) {
+    std::error_code error;
+    if (named.contains('/')) return std::filesystem::absolute(named, error).lexically_normal();
+    const std::string folders = console.variable("PATH");
+    for (const auto folder : std::views::split(folders, ':')) {
+        auto path = std::filesystem::path(folder.begin(), folder.end()) / named;
+        if (path.is_absolute() && ::access(path.c_str(), X_OK) == 0) return path;
+    }
+    return fail(ExitCode::not_found, fmt::format("the program '{}' is not in PATH", named),
+                "install it, or give its whole path");
 }
 
 Console console_of_process() {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <filesystem>
 #include <iosfwd>
 #include <map>
 #include <string>
@@ -78,6 +79,10 @@ Attempt<std::string> read_line_argument(const std::string& argument, const Conso
 
 /// Replaces a file that everybody may read, such as a picture.
 Attempt<void> write_text(const std::string& file, const std::string& text);
+
+/// The absolute path of a program. A name without a slash must be in PATH; a name with one need
+/// not exist.
+Attempt<std::filesystem::path> find_program(const std::string& named, const Console& console);
 
 /// That of this process.
 Console console_of_process();

@@ -5,7 +5,7 @@
 #include "cli/json.hpp"
 #include "cli/remote.hpp"
 
-// The API lists only the first elements of a large set of the shared map.
+// The API lists only the first elements of a large set of the key-value store.
 namespace grapevine::cli {
 
 bool is_cut_set(const json::value& entry);

@@ -63,10 +63,10 @@ ExitCode code_of(unsigned status) {
     return ExitCode::failed;
 }
 
-/// Why the daemon ended a stream of events; nothing if it only stops, and may return.
+/// Why the daemon ended a stream of events; nothing if the daemon or its overlay may return.
 std::optional<Failure> reason_of_end(const ServerEvent& ended) {
     const std::string reason = text_at(json_or_null(ended.data), "reason");
-    if (reason == "shutting_down") return std::nullopt;
+    if (reason == "shutting_down" || reason == "unavailable") return std::nullopt;
     if (reason == "overlay_removed") {
         return Failure{ExitCode::not_found, "the overlay was removed", {}};
     }
@@ -440,7 +440,7 @@ bool Remote::take_followed(const Following& following, ServerEvent event, Follow
     return put.has_value();
 }
 
-Attempt<bool> Remote::follow(const Following& following) {
+Attempt<bool> Remote::follow(const Following& following, const std::stop_token& stop) {
     const runtime::SteadyClock clock;
     const Instant begun = clock.now();
     const auto time_left = [&] { return following.time_max - (clock.now() - begun); };
@@ -468,7 +468,7 @@ Attempt<bool> Remote::follow(const Following& following) {
         const auto streamed = stream(following.path(followed.cursor), silence_max, take, question);
         if (followed.is_enough || !console_.out) return true;
         if (failure) return std::unexpected(*failure);
-        if (time_left() <= Duration::zero()) return false;
+        if (time_left() <= Duration::zero() || stop.stop_requested()) return false;
         // Before the first line it is a mistake of the user. Later the daemon restarts.
         const bool can_retry = has_begun && (streamed || streamed.error().code != ExitCode::failed);
         if (!streamed && !can_retry) return std::unexpected(streamed.error());

@@ -3,6 +3,7 @@
 #include <boost/json/value.hpp>
 #include <functional>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -83,7 +84,8 @@ public:
     };
     /// Returns true when `take` ended the stream or the output is closed, and false after
     /// `time_max`. Fails if there is no connection at first, or if the daemon has no more events.
-    Attempt<bool> follow(const Following& following);
+    /// A request to `stop` counts as `time_max`; see `runtime::interrupt_requests_at`.
+    Attempt<bool> follow(const Following& following, const std::stop_token& stop = {});
 
     /// Changes to the Unix socket of the same daemon, over which it knows this process. False if
     /// there is none that this user may use.

@@ -78,6 +78,9 @@ INSTANTIATE_TEST_SUITE_P(
                 "error: 'grapevine mebmers' is not a command\n  cure: did you mean members?\n"},
         Mistake{{"record", "gte", "x"},
                 "error: 'grapevine record gte' is not a command\n  cure: did you mean get?\n"},
+        Mistake{{"services"},
+                "error: 'grapevine services' is not a command\n  cure: use 'grapevine service "
+                "list' or 'grapevine service register'\n"},
         Mistake{{"members", "--wacth"},
                 "error: 'grapevine members' has no flag --wacth\n  cure: did you mean --watch?\n"},
         Mistake{{"agent", "--http-bnid=1"},
@@ -101,6 +104,11 @@ INSTANTIATE_TEST_SUITE_P(
         Mistake{{"overlay", "change", "demo", "--retention-age", "5"},
                 "error: --retention-age: '5' has no unit\n  cure: write a number and ms, s, "
                 "m, h or d, such as 30s or 5m\n"}));
+
+TEST(CommandLine, the_words_of_other_key_value_stores_are_aliases) {
+    EXPECT_EQ(grapevine({"kv", "set", "-h"}).out, grapevine({"state", "put", "-h"}).out);
+    EXPECT_EQ(grapevine({"kv", "del", "-h"}).out, grapevine({"state", "delete", "-h"}).out);
+}
 
 // The words between the numbers depend on the version of CLI11.
 TEST(CommandLine, a_number_out_of_range_is_refused_with_flag_value_range_and_cure) {

@@ -140,7 +140,7 @@ private:
         bytes_ += key.size() + bytes_at(entry, "value").size();
         for (const json::value& element : elements) bytes_ += text_of(element).size();
         if (cells_ <= kStateUserCellsMax && bytes_ <= kStateBytesMax) return {};
-        return refuse(fmt::format("exceeds the limit of a shared map, {} cells and {} bytes",
+        return refuse(fmt::format("exceeds the limit of the key-value store, {} cells and {} bytes",
                                   kStateUserCellsMax, kStateBytesMax),
                       "divide the entries among several overlays");
     }

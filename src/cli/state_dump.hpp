@@ -29,7 +29,7 @@ struct Dump {
 };
 
 /// Reads all of `in` into memory. Fails at the first line that is not a complete entry, and if the
-/// entries exceed the limits of a shared map. The daemon checks the contents of the fields.
+/// entries exceed the limits of the key-value store. The daemon checks the contents of the fields.
 Attempt<Dump> read_dump(std::istream& in, WallTime now);
 
 /// "3 values written, 1 counter set"

@@ -1,8 +1,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <fmt/core.h>
-#include <ranges>
-#include <unistd.h>
 
 #include "cli/commands/service.hpp"
 #include "cli/commands/systemctl.hpp"
@@ -93,23 +91,10 @@ private:
         return attempt(control::completed(std::move(spec)), ExitCode::usage);
     }
 
-    /// Systemd searches other folders than our PATH.
-    [[nodiscard]] Attempt<std::filesystem::path> found_program() const {
-        const std::string& named = program->front();
-        std::error_code error;
-        if (named.contains('/')) return std::filesystem::absolute(named, error).lexically_normal();
-        const std::string folders = console.variable("PATH");
-        for (const auto folder : std::views::split(folders, ':')) {
-            auto path = std::filesystem::path(folder.begin(), folder.end()) / named;
-            if (path.is_absolute() && ::access(path.c_str(), X_OK) == 0) return path;
-        }
-        return fail(ExitCode::not_found, fmt::format("the program '{}' is not in PATH", named),
-                    "install it, or give its whole path");
-    }
-
     [[nodiscard]] Attempt<std::string> program_lines() const {
         Texts command = *program;
-        command.front() = GV_TRY(found_program()).string();
+        // Systemd searches other folders than our PATH.
+        command.front() = GV_TRY(find_program(command.front(), console)).string();
         std::string lines = fmt::format("Type=exec\nExecStart={}\n", unit_words(command));
         std::error_code error;
         // These two settings take neither quotes nor escapes.

@@ -11,7 +11,7 @@
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
 
-// The map that all members share.
+// The key-value store.
 namespace grapevine::cli {
 
 namespace {
@@ -358,7 +358,7 @@ private:
     [[nodiscard]] std::string line_of_change(const ServerEvent& event) const {
         const Paint paint = console.out_paint();
         if (event.kind == "state_reload" || event.kind == "missed") {
-            return paint(Style::bad, "some changes are missing here: list the map again") + "\n";
+            return paint(Style::bad, "some changes are missing here: list the keys again") + "\n";
         }
         if (event.kind != "state") return {};
         const json::value item = json_or_null(event.data);
@@ -447,18 +447,22 @@ void add_state(Commands& commands) {
     family.add<StateGet>("get", "Print the value of a key.", R"(Examples:
   grapevine state get color
   grapevine state get color --json | jq -r .version)");
-    family.add<StatePut>("put", "Set the value of a key.", R"(Examples:
+    family
+        .add<StatePut>("put", "Set the value of a key.", R"(Examples:
   grapevine state put color green
   grapevine state put banner "Back at noon" --ttl 2h
-  grapevine state put color red --version 018bcfe568000001)");
+  grapevine state put color red --version 018bcfe568000001)")
+        .add_alias("set");
     family.add<StateHistory>("history", "Show the last values of a key, oldest first.", R"(Examples:
   grapevine state history flags/checkout
 
 It has the last ten values that this daemon has seen, if the key is below `history_prefixes`, by
 default flags/. To undo a change, put the earlier value.
 --json has values with line feeds as they were. A value that is marked as cut is not whole.)");
-    family.add<StateDelete>("delete", "Delete a key on all members.", R"(Examples:
-  grapevine state delete color)");
+    family
+        .add<StateDelete>("delete", "Delete a key on all members.", R"(Examples:
+  grapevine state delete color)")
+        .add_alias("del");
     family.add<StateCount>("count", "Add to a counter.", R"(Examples:
   grapevine state count hits 2
   grapevine state count hits -1)");

@@ -11,6 +11,7 @@
 #include "cli/views/full_list.hpp"
 #include "control/admission.hpp"
 #include "control/limits.hpp"
+#include "control/member_filter.hpp"
 #include "daemon/settings/config_values.hpp"
 
 // What is wrong, since when, and what happened before.
@@ -72,15 +73,101 @@ struct DismissCommand : OverlayCommand {
     }
 };
 
+struct GroupRetirement {
+    json::array groups{};   ///< The groups to retire, as the API lists them.
+    json::array skipped{};  ///< A sentence for each group that still has workers.
+    Texts other_names{};    ///< The names that are left for hosts and services.
+    bool has_any_group = false;
+};
+enum class RetiredKinds : std::uint8_t { only_groups, all };
+
+Attempt<bool> can_retire_host_or_service(Remote& remote, const std::string& name) {
+    for (const char* kind : {"host", "service"}) {
+        const json::object body{
+            {"names", json::array(1, json::value(name))}, {"kind", kind}, {"dry_run", true}};
+        const auto tried = remote.send("POST", "/retirements", body);
+        if (tried) return true;
+        if (tried.error().code != ExitCode::not_found &&
+            !tried.error().problem.ends_with(":conflict"))
+            return std::unexpected(tried.error());
+    }
+    return false;
+}
+
+void add_once(json::array& items, const json::value& item) {
+    if (std::ranges::count(items, item) == 0) items.push_back(item);
+}
+
+/// Decides which groups the names and patterns mean, and changes nothing. Fails if a name fits only
+/// groups with workers, or both a group and a host or service that can be retired.
+Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& names,
+                                               RetiredKinds kinds) {
+    const auto listed = remote.get("/groups");
+    if (!listed && kinds == RetiredKinds::only_groups) return std::unexpected(listed.error());
+    // A token may allow retiring hosts, and not this list.
+    if (!listed) return GroupRetirement{.other_names = names};
+    GroupRetirement plan{.has_any_group = !items_at(*listed, "groups").empty()};
+    for (const std::string& name : names) {
+        bool has_idle_group = false;
+        std::string obstacle;
+        for (const json::value& group : items_at(*listed, "groups")) {
+            if (!control::fits_pattern(text_at(group, "name"), name)) continue;
+            if (number_at(group, "workers") == 0) {
+                has_idle_group = true;
+                add_once(plan.groups, group);
+            } else {
+                obstacle = fmt::format("the group {} ({}) still has workers",
+                                       text_at(group, "name"), text_at(group, "topic"));
+                add_once(plan.skipped, json::value(obstacle));
+            }
+        }
+        const bool fits = has_idle_group || !obstacle.empty();
+        if (kinds == RetiredKinds::all &&
+            (!fits || GV_TRY(can_retire_host_or_service(remote, name)))) {
+            if (has_idle_group) {
+                return fail(ExitCode::failed,
+                            fmt::format("'{}' fits both a group and a host or service", name),
+                            "say which with --group, --host or --service");
+            }
+            plan.other_names.push_back(name);
+        } else if (!fits) {
+            return fail(ExitCode::not_found, fmt::format("no group fits '{}'", name),
+                        "see: grapevine groups");
+        } else if (!has_idle_group) {
+            return fail(ExitCode::failed, obstacle,
+                        "stop them first; 'grapevine groups NAME' shows their hosts");
+        }
+    }
+    return plan;
+}
+
+/// Returns the groups as they were at their removal.
+Attempt<json::array> retire_groups(Remote& remote, const json::array& groups) {
+    json::array retired;
+    for (const json::value& group : groups) {
+        std::string path = "/groups/" + percent_encoded(text_at(group, "name"));
+        add_query(path, "topic", text_at(group, "topic"));
+        const json::value answer = GV_TRY(remote.send_bytes("DELETE", path));
+        for (const json::value& each : items_at(answer, "groups")) retired.push_back(each);
+    }
+    return retired;
+}
+
 struct RetireCommand : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    ListOption names{this, "names NAME", "Of hosts or services; * stands for any text."};
+    ListOption names{this, "names NAME", "Of hosts, services or groups; * stands for any text."};
     Flag is_host{this, "--host", "They are hosts."};
     Flag is_service{this, "--service", "They are services."};
+    Flag is_group{this, "--group", "They are groups of workers.", Excludes{"--host"},
+                  Excludes{"--service"}};
     Flag is_dry_run{this, "--dry-run", "Only say what would be retired."};
-    Flag is_self{this, "--self", "Drain this host, leave, and stay out after a restart.",
-                 Excludes{"names"}, Excludes{"--service"}};
+    Flag is_self{this,
+                 "--self",
+                 "Drain this host, leave, and stay out after a restart.",
+                 Excludes{"names"},
+                 Excludes{"--service"},
+                 Excludes{"--group"}};
     Flag is_forced{this, "--force",
                    "With --self: go on although requests may fail or writes may be lost."};
 
@@ -88,10 +175,7 @@ struct RetireCommand : OverlayCommand {
         if (*is_self) return retire_self();
         if (names->empty())
             return fail(ExitCode::usage, "names is required", "see: grapevine retire --help");
-        json::object body{{"names", json::array(names->begin(), names->end())},
-                          {"dry_run", *is_dry_run}};
-        if (*is_host != *is_service) body["kind"] = *is_host ? "host" : "service";
-        const json::value answer = GV_TRY(remote.send("POST", "/retirements", body));
+        const json::value answer = GV_TRY(retire_named());
         if (!*is_json) warn_of_readers(items_at(answer, "services"));
         if (!*is_json && !items_at(answer, "in_use").empty()) {
             console.err << fmt::format(
@@ -108,6 +192,13 @@ struct RetireCommand : OverlayCommand {
                 text += fmt::format("{} {}: {}\n", *is_dry_run ? "would retire" : "retired", kind,
                                     first_of(items_at(done, kind)));
             }
+            for (const json::value& group : items_at(done, "groups")) {
+                text += fmt::format(
+                    "{} the group {} ({}), and {} {}\n", *is_dry_run ? "would retire" : "retired",
+                    name_of(group), safe_text(text_at(group, "topic")),
+                    *is_dry_run ? "discard" : "discarded",
+                    counted(number_at(group, "waiting") + number_at(group, "running"), "job"));
+            }
             if (!items_at(done, "skipped").empty())
                 text += fmt::format("skipped: {}\n", first_of(items_at(done, "skipped")));
             return text;
@@ -115,6 +206,30 @@ struct RetireCommand : OverlayCommand {
     }
 
 private:
+    /// The answer of the route for hosts and services, with the field "groups" added.
+    Attempt<json::value> retire_named() {
+        GroupRetirement plan{.other_names = *names};
+        const auto kinds = *is_group ? RetiredKinds::only_groups : RetiredKinds::all;
+        if (!*is_host && !*is_service) plan = GV_TRY(plan_group_retirement(remote, *names, kinds));
+        json::object done{{"hosts", json::array()}, {"services", json::array()}};
+        if (const Texts& others = plan.other_names; !others.empty()) {
+            json::object body{{"names", json::array(others.begin(), others.end())},
+                              {"dry_run", *is_dry_run}};
+            if (*is_host != *is_service) body["kind"] = *is_host ? "host" : "service";
+            auto sent = remote.send("POST", "/retirements", body);
+            if (!sent && sent.error().code == ExitCode::not_found && plan.has_any_group)
+                sent.error().cure = "for groups, see 'grapevine groups'; else " + sent.error().cure;
+            const json::value answer = GV_TRY(std::move(sent));
+            if (answer.is_object()) done = answer.get_object();
+            for (const json::value& each : items_at(answer, "skipped"))
+                plan.skipped.push_back(each);
+        }
+        done["skipped"] = plan.skipped;
+        if (!*is_dry_run) plan.groups = GV_TRY(retire_groups(remote, plan.groups));
+        done["groups"] = plan.groups;
+        return json::value(std::move(done));
+    }
+
     /// From all overlays, unless one is named. It leaves none before all are drained.
     Attempt<void> retire_self() {
         json::array overlays;
@@ -295,14 +410,15 @@ void add_status(Commands& commands) {
   grapevine status --json | jq -r '.overlays[].problems[].id'
 
 The exit code is 0 if all is well, and 6 if there are problems.)");
-    commands.add<RetireCommand>("retire", "Say that hosts or services are gone for good.",
+    commands.add<RetireCommand>("retire", "Say that hosts, services or groups are gone for good.",
                                 R"(Examples:
   grapevine retire --self                          on a host that still runs
   grapevine retire db-1
   grapevine retire --host 'auto-*' --dry-run       those that still run are skipped
   grapevine retire --service old-shop
+  grapevine retire --group mailers                 also discards its unfinished jobs
 
-No host expects or lists them any more. One that returns is a member or a service again.)");
+No host expects or lists them any more, until they return.)");
     commands.add<DismissCommand>("dismiss", "Remove a problem that has ended for good.",
                                  R"(Examples:
   grapevine dismiss crashed:payments

@@ -19,8 +19,8 @@ struct Wipe : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
     TextOption part{this, "part PART",
-                    "records, events, state or state:PREFIX; without it, past wipes are "
-                    "listed."};
+                    "records, events, state (the key-value store) or state:PREFIX; without it, "
+                    "past wipes are listed."};
     OperatorFile operator_file{this};
 
     Attempt<void> run() override {

@@ -61,7 +61,8 @@ struct Render : OverlayCommand {
                          {.preset = "30s", .min = "0s"}};
     Flag is_watching{this, "-w,--watch", "With FILE or --dry-run: print again at each change."};
     ListOption services{this, "--service NAME", "With FILE: a list NAME of available instances."};
-    ListOption prefixes{this, "--keys PREFIX", "With FILE: a list 'keys' from the shared map."};
+    ListOption prefixes{this, "--keys PREFIX",
+                        "With FILE: a list 'keys' from the key-value store."};
     ListOption variables{this, "--env NAME", "With FILE: this environment variable, as env.NAME."};
     TextOption format{this, "--format FORMAT", "With FILE: how values are escaped; else text.",
                       Choices(render::kFormatNames.begin(), render::kFormatNames.end())};

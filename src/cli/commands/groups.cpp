@@ -1,0 +1,94 @@
+#include <algorithm>
+
+#include "cli/daemon_command.hpp"
+
+namespace grapevine::cli {
+namespace {
+
+std::string show_group_workers(const json::value& count, const Paint& paint) {
+    return paint(count == 0 ? Style::warning : Style::plain, text_of(count));
+}
+
+std::string show_group_failures(const json::value& group, const Paint& paint) {
+    if (number_at(group, "failing") == 0) return "0";
+    return paint(Style::warning, fmt::format("{} ({}x)", number_at(group, "failing"),
+                                             number_at(group, "failures_max")));
+}
+
+std::string groups_table(const json::array& groups, const Paint& paint) {
+    std::vector<JsonColumn> columns{{"GROUP", "/name"},
+                                    {"WORKERS", "/workers", kRight, show_group_workers},
+                                    {"WAITING", "/waiting", kRight},
+                                    {"RUNNING", "/running", kRight},
+                                    {"OLDEST", "/oldest_age_ms", kRight, show_age},
+                                    {"FAILING", "", kRight, show_group_failures}};
+    const auto has_drops = [](const json::value& group) { return number_at(group, "dropped") > 0; };
+    if (std::ranges::any_of(groups, has_drops))
+        columns.push_back({"DROPPED", "/dropped", kRight, count_in(Style::bad)});
+    columns.push_back({"TOPIC", "/topic", {}, show_text, kFlowing});
+    return table_of(groups, columns, paint);
+}
+
+std::string group_with_hosts(const json::value& group, const Paint& paint) {
+    std::string table = groups_table(json::array(1, group), paint);
+    if (items_at(group, "hosts").empty()) return table;
+    return table + "\n" +
+           table_of(items_at(group, "hosts"),
+                    {{"HOST", "", {}, show_name},
+                     {"WORKERS", "/workers", kRight},
+                     {"SLOTS", "/slots", kRight}},
+                    paint);
+}
+
+struct GroupsCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption name{this, "name NAME", "Only this group, with the hosts of its workers.",
+                    NotEmpty{}};
+
+    [[nodiscard]] bool writes() const override { return false; }
+    Attempt<void> run() override {
+        const json::value answer = GV_TRY(remote.get("/groups"));
+        json::array groups;
+        for (const json::value& group : items_at(answer, "groups")) {
+            if (!name->empty() && text_at(group, "name") != *name) continue;
+            groups.push_back(group);
+            if (!*is_json && truth_at(group, "is_catching_up")) {
+                console.err << fmt::format(
+                    "this daemon may not know all jobs of {} yet; ask again\n",
+                    text_at(group, "name"));
+            }
+        }
+        if (groups.empty() && !name->empty()) {
+            return fail(ExitCode::not_found, fmt::format("there is no group '{}'", *name),
+                        "see: grapevine groups");
+        }
+        if (groups.empty() && !*is_json) {
+            console.err << "there is no group; start one: grapevine work TOPIC GROUP -- COMMAND\n";
+            return {};
+        }
+        return print(json::object{{"groups", groups}}, [&](const json::value&, const Paint& paint) {
+            if (name->empty()) return groups_table(groups, paint);
+            std::string page;
+            for (const json::value& group : groups)
+                page += (page.empty() ? "" : "\n") + group_with_hosts(group, paint);
+            return page;
+        });
+    }
+};
+
+}  // namespace
+
+void add_groups(Commands& commands) {
+    commands.add<GroupsCommand>("groups", "List the groups of workers, with their jobs.",
+                                R"(Examples:
+  grapevine groups
+  grapevine groups mailers                         also the hosts of its workers
+  grapevine groups --json | jq '.groups[] | select(.workers == 0)'
+
+OLDEST is the age of the oldest unfinished job. FAILING counts the unfinished jobs that have failed
+at least twice, and shows the most failures of one. DROPPED appears if this daemon has dropped jobs
+since its start. 'grapevine retire --group NAME' removes a group.)");
+}
+
+}  // namespace grapevine::cli
