@@ -160,6 +160,7 @@ export class FakeDaemon {
       case "/v1/overlays/big/status": return this.overlay.protocol === "gossiperl" ? null : this.status();
       case "/v1/overlays/big/history": return { now_ms: Date.now(), complete_since_ms: 0, is_cut: false, entries: [], ...this.history };
       case "/v1/overlays/big/clients": return { clients: this.clients };
+      case "/v1/overlays/big/groups": return { groups: [] };
       case "/v1/overlays": return { overlays: [this.overlay] };
       case "/v1/info": return { version: "0", node_name: "fake", uptime_ms: 1, resident_bytes: 1, overlays: 1, is_ready: true };
       case "/v1/overlays/big": return { ...this.overlay, counters: this.counters() };

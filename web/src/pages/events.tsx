@@ -1,4 +1,4 @@
-// Live events, a form to publish, the attached programs, and the way of one event through the group.
+// Live events, a form to publish, the groups of workers, the attached programs, and the way of one event through the group.
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Checkbox, Form, TextArea, TextField } from "../common/form";
 import { attempt } from "../common/notices";
@@ -11,6 +11,7 @@ import { may } from "../daemon/session";
 import type { EventItem, GapItem, PublishReceipt, StreamItem } from "../daemon/openapi";
 import { LongTable, type Column } from "../drawing/long_table";
 import { ClientsCard } from "../parts/clients_card";
+import { GroupsCard } from "../parts/groups_card";
 import { eventAddress, parseEventAddress, TraceCard } from "../parts/trace_card";
 
 /** The page drops older events. */
@@ -171,6 +172,7 @@ export default function Events({ store }: PageProperties) {
           {chosen?.type === "event" && <WholeEvent event={chosen} onClose={() => setChosen(null)} />}
         </div>
       </div>
+      <GroupsCard store={store} />
       <ClientsCard store={store} />
     </>
   );

@@ -1,7 +1,8 @@
-// The state of an overlay at a glance: the verdict, problems, services and history.
+// The state of an overlay at a glance: the verdict, problems, services, groups of workers and history.
 import type { PageProperties } from "../common/page";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { Conditions } from "../parts/conditions";
+import { GroupsCard } from "../parts/groups_card";
 import { HistoryCard } from "../parts/history_card";
 import { Drains, Failovers, Problems } from "../parts/problems";
 import { ServiceTiles } from "../parts/service_parts";
@@ -42,6 +43,7 @@ export default function Overview({ store }: PageProperties) {
   return (
     <div class="sections">
       <Triage store={store} />
+      <GroupsCard store={store} />
       <HistoryCard store={store} />
     </div>
   );

@@ -11,8 +11,9 @@ import { Mark, Since } from "./status";
 /** More problems are shown on request, so that the history stays within reach. */
 const kShownFirst = 10;
 
-/** The page that explains a problem: that of its service, of its first host, or the list of members. */
-export function causeAddress(overlay: string, { kind, service, zone, details }: OverlayProblem): string {
+/** The page that explains a problem: that of its group or service, of its first host, or the list of members. */
+export function causeAddress(overlay: string, { id, kind, service, zone, details }: OverlayProblem): string {
+  if (id.startsWith("condition:group_")) return overlayAddress(overlay, "events");
   if (service !== undefined) return overlayAddress(overlay, "services", service);
   const members = overlayAddress(overlay, "members");
   if (kind === "zone_unreachable") return `${members}?zone=${encodeURIComponent(zone ?? "")}`;
