@@ -144,6 +144,11 @@ class World(contextlib.ExitStack):
         clients = self.http(on, "clients")["clients"]
         return next((each for each in clients if topic in each["topics"]), None)
 
+    def group(self, on: str, name: str) -> Any:
+        """What the daemon says about a group of workers."""
+        groups = self.http(on, "groups")["groups"]
+        return next((each for each in groups if each["name"] == name), None)
+
     def load(self, on: str, prefix: str, count: int) -> None:
         self.http(on, "state", "POST", {"values": {f"{prefix}{at}": "" for at in range(count)}})
 

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.18)
-project(GrapevineClient VERSION 0.8.0 LANGUAGES CXX)
+project(GrapevineClient VERSION 0.9.0 LANGUAGES CXX)
 
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(OpenSSL 3 REQUIRED)

@@ -29,9 +29,18 @@ func New(options Options) (*Client, error) {
 	return &Client{http, s, lists, &senders{}}, nil
 }
 
-// Close flushes its publishers, deregisters its instances, and ends its subscriptions, lookups and
-// handlers. If a panic runs it, the instances count as crashed.
+// Close closes its workers, flushes its publishers, deregisters its instances, and ends its
+// subscriptions, lookups and handlers. If a panic runs it, the instances count as crashed. If the
+// function of a job calls Close, it returns at once and the rest follows.
 func (c *Client) Close() {
+	workers := c.session.beginClosingWorkers()
+	if len(workers) > 0 && isInJob() {
+		go c.Close()
+		return
+	}
+	for _, each := range workers {
+		each.Close() // The running jobs may still use the client.
+	}
 	c.senders.close()
 	c.session.close()
 	c.http.log.flush(context.Background())

@@ -63,14 +63,19 @@ type wireItem struct {
 	Life          string  `json:"life"`
 	Offset        uint64  `json:"offset"`
 	Bytes         int     `json:"bytes"`
+	Attempt       int     `json:"attempt"`
 	unread        entries // Of a batch.
+}
+
+func (w *wireItem) event() Event {
+	return Event{w.ID, w.Topic, w.bytes(), w.Publisher, w.Sequence, w.PublishedAtMs}
 }
 
 // read returns nil for what is not meant for applications.
 func (w *wireItem) read(line []byte) (Item, error) {
 	switch w.Type {
 	case "event":
-		return Event{w.ID, w.Topic, w.bytes(), w.Publisher, w.Sequence, w.PublishedAtMs}, nil
+		return w.event(), nil
 	case "gap":
 		return decode[Gap](line)
 	case "missed", "state_reload":

@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>example.grapevine</groupId>
   <artifactId>grapevine-client</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
   <description>Client of the Grapevine gossip daemon</description>
   <licenses>
     <license>

@@ -2,7 +2,7 @@
 
 Gem::Specification.new do |spec|
   spec.name = 'grapevine'
-  spec.version = '0.8.0'
+  spec.version = '0.9.0'
   spec.summary = 'The client of the Grapevine gossip daemon'
   spec.authors = ['The Grapevine authors']
   spec.license = 'Apache-2.0'

@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>example.grapevine</groupId>
   <artifactId>grapevine-scala_2.13</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
   <description>Client of the Grapevine gossip daemon, for Scala and Pekko</description>
   <licenses>
     <license>

@@ -54,14 +54,14 @@ task_lint() {
 install_for_mono() {
     local name
     compile_library -out:Grapevine.Client.dll
-    echo '<package><metadata><id>Grapevine.Client</id><version>0.8.0</version>
+    echo '<package><metadata><id>Grapevine.Client</id><version>0.9.0</version>
         <authors>test</authors><description>For Mono</description></metadata>
         <files><file src="Grapevine.Client.dll" target="lib/net471" /></files>
         </package>' >mono.nuspec
     export HOME=$OUTSIDE XDG_CONFIG_HOME=$OUTSIDE XDG_DATA_HOME=$OUTSIDE
     nuget pack mono.nuspec -OutputDirectory feed -NonInteractive
     nuget install Grapevine.Client -Source "$PWD/feed" -OutputDirectory got -NoCache -NonInteractive
-    cp got/Grapevine.Client.0.8.0/lib/net471/Grapevine.Client.dll "$OUT/bin"
+    cp got/Grapevine.Client.0.9.0/lib/net471/Grapevine.Client.dll "$OUT/bin"
     readme_block csharp 4 >readme-csharp.cs
     readme_block csharp 5 >server-csharp.cs
     readme_block csharp 6 >caller-csharp.cs

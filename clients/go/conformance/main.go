@@ -27,7 +27,8 @@ type line struct {
 	gv.Service
 	Do, Part, Topic, Payload, Key, Value string
 	Prefix, Member, Output, Method, Path string
-	How                                  string
+	How, Group, Gates                    string
+	Concurrency                          int
 	Size, Index, Count, Repeat, Amount   int
 	First, Last                          uint64
 	Add, Remove, Where, After, Command   []string
@@ -153,6 +154,10 @@ func obey(l line) (answer any, err error) {
 		return lookupEach(l)
 	case "serve":
 		parts[l.Part], err = client.Serve(ctx, l.Name, echo)
+	case "work":
+		parts[l.Part], err = work(l)
+	case "jobs":
+		answer = notesOf(l.Group).report()
 	case "publisher":
 		delete(parts, l.Part)
 		publishers[l.Part] = client.Publisher()

@@ -25,6 +25,8 @@ import grapevine.Query;
 import grapevine.Registration;
 import grapevine.Service;
 import grapevine.Subscription;
+import grapevine.WorkOptions;
+import grapevine.Worker;
 import grapevine.testing.Group;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -47,6 +49,7 @@ import java.util.stream.Stream;
 public final class Driver {
   private static final Duration LONG = Duration.ofHours(1);
   private final Map<String, AutoCloseable> parts = new HashMap<>();
+  private final Map<String, JobNotes> notesByGroup = new HashMap<>();
   private Client client;
   private Group group;
   private Json line;
@@ -130,6 +133,10 @@ public final class Driver {
         parts.put(name, line.is("saved") ? client.followSaved(prefix) : client.follow(prefix));
       }
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
+      case "work" -> parts.put(name, work());
+      case "jobs" -> {
+        return jobNotes().report();
+      }
       case "publisher" -> parts.put(name, client.publisher());
       case "send" -> ((Publisher) parts.get(name)).publish(line.text("topic"), payload());
       case "send_numbers" ->
@@ -153,6 +160,20 @@ public final class Driver {
       }
     }
     return null;
+  }
+
+  private Worker work() {
+    var options = new WorkOptions();
+    if (number("concurrency") != 0) options.concurrency(number("concurrency"));
+    if (number("timeout_ms") != 0) options.timeout(duration("timeout_ms"));
+    JobNotes notes = jobNotes();
+    Path gates = Path.of(line.text("gates"));
+    return client.work(
+        line.text("topic"), line.text("group"), job -> notes.run(job, gates), options);
+  }
+
+  private JobNotes jobNotes() {
+    return notesByGroup.computeIfAbsent(line.text("group"), absent -> new JobNotes());
   }
 
   private Object request() {

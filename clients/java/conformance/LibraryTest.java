@@ -50,6 +50,7 @@ public final class LibraryTest {
       PublishingTest.run(state);
       AdapterTest.run(group.client(0), false);
       AdapterTest.run(group.client(0), true);
+      WorkerTest.run();
     }
   }
 

@@ -12,7 +12,7 @@
     <dependency>
       <groupId>example.grapevine</groupId>
       <artifactId>grapevine-client</artifactId>
-      <version>0.8.0</version>
+      <version>0.9.0</version>
     </dependency>
   </dependencies>
   <build>

@@ -62,7 +62,7 @@ task_lint() {
 task_install() {
     cp -r . "$OUTSIDE"
     cd "$OUTSIDE" || exit
-    local installed=$TOOLS/m2/example/grapevine/grapevine-client/0.8.0/grapevine-client-0.8.0
+    local installed=$TOOLS/m2/example/grapevine/grapevine-client/0.9.0/grapevine-client-0.9.0
     rm -f "$installed"*
     maven install
     jar "-J$QUICK" --list --file "$installed-sources.jar" | grep -x grapevine/Client.java

@@ -1,11 +1,17 @@
 """Obeys the lines of the conformance suite. With --asyncio it uses grapevine.aio."""
 
 import asyncio
+import collections
+import contextlib
 import inspect
 import json
+import os
 import signal
 import subprocess
 import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import grapevine
@@ -66,6 +72,44 @@ def echo(query: grapevine.Query) -> bytes:
 
 async def echo_later(query: grapevine.Query) -> bytes:
     return echo(query)
+
+
+class Jobs:
+    """What the workers of one group have done."""
+
+    def __init__(self) -> None:
+        self.begun: list[str] = []
+        self.running = self.peak = 0
+        self.lock = threading.Lock()
+
+    @contextlib.contextmanager
+    def noting(self, job: grapevine.Job, gates: str) -> Iterator[Callable[[], bool]]:
+        """Gives a function that says whether the job must still wait."""
+        with self.lock:
+            self.begun.append(f"{describe(job.payload)} {job.attempt}")
+            self.running += 1
+            self.peak = max(self.peak, self.running)
+        try:
+            if job.attempt == 1 and job.text == "fail":
+                raise RuntimeError("asked to fail")
+            holds = job.attempt == 1 and job.text.startswith("hold")
+            yield lambda: holds and not os.path.exists(f"{gates}/{job.text}")
+        finally:
+            with self.lock:
+                self.running -= 1
+
+    def function(self, gates: str) -> object:
+        def work(job: grapevine.Job) -> None:
+            with self.noting(job, gates) as is_held:
+                while is_held():
+                    time.sleep(0.01)
+
+        async def work_later(job: grapevine.Job) -> None:
+            with self.noting(job, gates) as is_held:
+                while is_held():
+                    await asyncio.sleep(0.01)
+
+        return work_later if IS_ASYNC else work
 
 
 async def next_item(subscription: Any) -> Any:
@@ -140,6 +184,7 @@ class Driver:
     client: Any = None
     group: grapevine.testing.Group
     parts: dict[str, Any] = {}
+    jobs: dict[str, Jobs] = collections.defaultdict(Jobs)
 
     async def obey(self, do: str, **given: Any) -> Any:
         given = in_seconds(given)
@@ -173,6 +218,9 @@ class Driver:
                 topic = given.pop("topic")
                 calls = [done(self.client.publish(topic, each)) for each in numbers(**given)]
                 return len(set(await asyncio.gather(*calls)))
+            case "jobs":
+                jobs = self.jobs[given["group"]]
+                return {"begun": sorted(jobs.begun), "running": jobs.running, "peak": jobs.peak}
             case "members":
                 return [f"{each.name} {each.status}" for each in await done(self.client.members())]
             case "lookup_each":
@@ -218,6 +266,9 @@ class Driver:
                     given["answer"] = echo_later if IS_ASYNC else echo
                 topics = [given.pop("topics")] if "topics" in given else []
                 self.parts[name] = await done(getattr(self.client, do)(*topics, **given))
+            case "work":
+                function = self.jobs[given["group"]].function(given.pop("gates", ""))
+                self.parts[name] = await done(self.client.work(function=function, **given))
             case "send":
                 await done(part.publish(**given))
             case "send_numbers":

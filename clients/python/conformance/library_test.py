@@ -33,6 +33,7 @@ from grapevine.adapters._rules import without_port
 from process_test import ProcessTest  # noqa: F401 (unittest finds it here)
 from publishing_test import PublishingTest  # noqa: F401 (unittest finds it here)
 from wire_test import WireTest  # noqa: F401 (unittest finds it here)
+from worker_test import WorkerTest  # noqa: F401 (unittest finds it here)
 
 SUITE_SECONDS_MAX = 240
 NEVER_SECONDS = 600

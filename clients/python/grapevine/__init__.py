@@ -18,6 +18,7 @@ from ._values import (
     Health,
     Instance,
     Item,
+    Job,
     KeyChange,
     Member,
     MemberChange,
@@ -28,6 +29,7 @@ from ._values import (
     RecordChange,
     ServiceChange,
 )
+from ._worker import Worker
 
 __all__ = [
     "Answer",
@@ -44,6 +46,7 @@ __all__ = [
     "Health",
     "Instance",
     "Item",
+    "Job",
     "KeyChange",
     "Lookup",
     "Member",
@@ -64,4 +67,5 @@ __all__ = [
     "ServiceChange",
     "Subscription",
     "Unavailable",
+    "Worker",
 ]

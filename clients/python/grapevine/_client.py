@@ -11,6 +11,7 @@ from ._background_log import background_log
 from ._discovery import Settings
 from ._endings import failure_of
 from ._errors import Refused
+from ._fork import start_thread
 from ._http import Http, escape
 from ._keys import FollowedKeys, wait_for_copies
 from ._lookup import Lookup
@@ -24,6 +25,7 @@ from ._values import (
     Check,
     Entry,
     Health,
+    Job,
     Json,
     Member,
     Query,
@@ -38,6 +40,7 @@ from ._values import (
 )
 from ._waiting import TO_THREAD, Deadline, Steps, run_blocking, task_call
 from ._wire import Raw
+from ._worker import ThreadWorker, Worker, is_within_job, stop_workers
 
 
 class Client:
@@ -65,7 +68,7 @@ class Client:
         self._session = Session(self._http)
 
     def close(self, *, timeout: float | None = None) -> None:
-        """Flushes its publishers, deregisters its instances, and ends all else that it has made."""
+        """Waits for running jobs, flushes publishers, and ends all else that it has made."""
         self._close(None, timeout)
 
     def __enter__(self) -> Self:
@@ -253,6 +256,23 @@ class Client:
 
         return self._serve(name, start)
 
+    def work(
+        self,
+        topic: str,
+        group: str,
+        function: Callable[[Job], object],
+        *,
+        concurrency: int = 1,
+        timeout: float | None = None,
+    ) -> Worker:
+        """Joins a group, of which one worker gets each event of the pattern `topic` as a job.
+
+        The function runs on up to `concurrency` threads. Returning finishes the job, and raising
+        fails it, so that it comes again. A job that takes more than `timeout` seconds also goes to
+        another worker, but is not interrupted here.
+        """
+        return ThreadWorker(self._session, topic, group, function, concurrency, timeout)._open()
+
     def _serve(self, name: str, start: Callable[[Reply], object]) -> Handler:
         self._session.add(handler := Handler(self._session, name, start))
         return handler
@@ -274,8 +294,14 @@ class Client:
         return QueryResult(answers, {each["name"]: each["reason"] for each in result["missing"]})
 
     def _close(self, error: BaseException | None, timeout: float | None) -> None:
+        workers = stop_workers(self._session)
+        if workers and is_within_job():
+            start_thread("grapevine close", lambda: self._close(error, timeout))
+            return
         deadline = Deadline.of_call(math.inf if timeout is None else timeout)
         try:
+            for worker in workers:
+                worker._wait_for_end(deadline)
             close_publishers(self._session, deadline)
         finally:
             if timeout and not task_call.get(None):  # A task's timeout counts from its call anyway.

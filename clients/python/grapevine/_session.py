@@ -145,7 +145,7 @@ class Session:
         self._parts: dict[str, Part] = {}  # Also closed ones, until they are deleted.
         self._init_stream()
         watch_forks(self)
-        _sessions.add(self)
+        sessions.add(self)
 
     def _init_stream(self) -> None:
         self._process_id = os.getpid()
@@ -502,11 +502,11 @@ class Session:
             self._parts.pop(part._name, None)
 
 
-_sessions: weakref.WeakSet[Session] = weakref.WeakSet()
+sessions: weakref.WeakSet[Session] = weakref.WeakSet()
 
 
 @atexit.register
 def _remove_instances_at_exit() -> None:
     """Otherwise the daemon would take each end of the program for a crash."""
-    for wait in [session.begin_exit() for session in list(_sessions)]:
+    for wait in [session.begin_exit() for session in list(sessions)]:
         wait()

@@ -1,13 +1,14 @@
 """How tasks of asyncio wait for the threads of the library."""
 
 import asyncio
+import collections
 import concurrent.futures
 import contextvars
 import functools
 import time
 import weakref
-from collections.abc import Callable
-from typing import TypeVar
+from collections.abc import Callable, Coroutine
+from typing import Any, Generic, TypeVar
 
 from . import _session
 from ._fork import check_for_fork
@@ -20,6 +21,41 @@ _THREADS_MAX = 32  # Of one client. Further requests wait, within their timeout.
 # lock of a session, because a fork replaces that, and leaves an executor without its threads.
 _executors: weakref.WeakKeyDictionary[object, concurrent.futures.Executor]
 _executors = weakref.WeakKeyDictionary()
+
+
+class TaskStarter(Generic[_T]):
+    """Lets the thread of the stream start tasks in the loop that has made it."""
+
+    def __init__(
+        self,
+        run: Callable[[_T], Coroutine[Any, Any, None]],
+        on_end: Callable[[_T], object] = lambda _: None,
+    ) -> None:
+        """`on_end` is also called for a task that is cancelled before it begins."""
+        self._run, self._on_end = run, on_end
+        self._loop = asyncio.get_running_loop()
+        self._tasks: dict[asyncio.Task[None], _T] = {}  # A loop holds its tasks only weakly.
+        self._arrived = collections.deque[_T]()
+        self._is_woken = False  # One wake of the loop starts all that has arrived by then.
+
+    def start(self, work: _T) -> None:
+        if self._loop.is_closed():
+            raise RuntimeError("the event loop is closed")
+        self._arrived.append(work)
+        if not self._is_woken:
+            self._is_woken = True
+            # The variables of the stream's thread are not for the application.
+            self._loop.call_soon_threadsafe(self._start_tasks, context=contextvars.Context())
+
+    def _start_tasks(self) -> None:
+        self._is_woken = False
+        while self._arrived:
+            work = self._arrived.popleft()
+            self._tasks[task := self._loop.create_task(self._run(work))] = work
+            task.add_done_callback(self._end_task)
+
+    def _end_task(self, task: asyncio.Task[None]) -> None:
+        self._on_end(self._tasks.pop(task))
 
 
 async def run_on_thread(

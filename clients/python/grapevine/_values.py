@@ -135,6 +135,13 @@ class Event(_WithPayload):
 
 
 @dataclass(frozen=True)
+class Job(Event):
+    """An event for one worker of a group. If `attempt` is above 1, it may have begun before."""
+
+    attempt: int
+
+
+@dataclass(frozen=True)
 class Gap:
     """The events `first` to `last` of this publisher are lost. Their topics are unknown."""
 

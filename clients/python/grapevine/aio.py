@@ -5,20 +5,29 @@ repeated, but may have had its effect.
 """
 
 import asyncio
-import collections
 import contextlib
-import contextvars
 import functools
+import inspect
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
-from . import _client, _keys, _lookup, _publisher, _queries, _registration, _session, _subscription
+from . import (
+    _client,
+    _keys,
+    _lookup,
+    _publisher,
+    _queries,
+    _registration,
+    _session,
+    _subscription,
+    _worker,
+)
 from ._batch import entry_of
 from ._errors import Closed, NoAnswer, NotSent
 from ._publish_calls import PublishCalls
-from ._tasks import run_on_thread, run_steps, wait_for
-from ._values import DrainResult, Entry, Health, Instance, Item, KeyChange, Query, QueryResult
+from ._tasks import TaskStarter, run_on_thread, run_steps, wait_for
+from ._values import DrainResult, Entry, Health, Instance, Item, Job, KeyChange, Query, QueryResult
 from ._waiting import Deadline
 
 __all__ = [
@@ -29,6 +38,7 @@ __all__ = [
     "Publisher",
     "Registration",
     "Subscription",
+    "Worker",
 ]
 
 # The daemon accepts so many open queries of any size. At the limit, further calls of a loop wait.
@@ -229,6 +239,45 @@ class Handler(_Part[_queries.Handler]):
     """Answers the queries of one name, each in a task, until it is closed."""
 
 
+class Worker(_Part[_worker.Worker]):
+    """See `grapevine.Worker`. After a cancelled `close`, it still closes when its jobs end."""
+
+    async def wait(self) -> None:
+        await wait_for(self._inner._session.changed, self._inner._has_ended)
+
+
+class _TaskWorker(_worker.Worker):
+    def __init__(
+        self,
+        session: _session.Session,
+        topic: str,
+        group: str,
+        function: Callable[[Job], Awaitable[object]],
+        concurrency: int,
+        timeout: float | None,
+    ) -> None:
+        # A plain function would do its work, fail at the `await`, and so repeat it without end.
+        if not _worker.is_of_kind(function, inspect.iscoroutinefunction):
+            raise TypeError(
+                f"{function!r} is no coroutine function; pass one that is defined with "
+                "`async def`, or a functools.partial of one"
+            )
+        super().__init__(session, topic, group, concurrency, timeout)
+
+        async def work(run: _worker.Run) -> None:
+            with run as job:
+                await function(job)
+
+        self._tasks = TaskStarter(work, _worker.Run.end)
+
+    def _start(self, run: _worker.Run) -> None:
+        try:
+            self._tasks.start(run)
+        except RuntimeError:
+            self._stop()  # Without its loop, it would fail every job of the group.
+            raise
+
+
 async def _open(client: "Client", make: Callable[[], _Inner]) -> _Inner:
     session = client._inner._session
     return await run_on_thread(
@@ -303,7 +352,7 @@ class Client:
     register = _part(_client.Client.register, Registration)
 
     async def close(self, *, timeout: float | None = None) -> None:
-        """Flushes its publishers, deregisters its instances, and ends all else that it has made."""
+        """Waits for running jobs, flushes publishers, and ends all else that it has made."""
         await run_on_thread(None, lambda: self._close(None, timeout))
 
     async def publish(
@@ -353,35 +402,28 @@ class Client:
 
     async def serve(self, name: str, answer: Callable[[Query], Awaitable[str | bytes]]) -> Handler:
         """Answers the queries of this name."""
-        loop, http = asyncio.get_running_loop(), self._inner._http
-        tasks: set[asyncio.Task[None]] = set()  # A loop holds its tasks only weakly.
-        arrived = collections.deque[_queries.Reply]()
-        is_woken = False  # One wake of the loop starts all queries that have arrived by then.
 
         async def run(reply: _queries.Reply) -> None:
             with reply as query:
-                result, deadline = await answer(query), Deadline(http.timeout)
+                result, deadline = await answer(query), Deadline(self._inner._http.timeout)
                 # The client's own queries may hold all its threads while they wait for this.
                 await run_steps(None, reply.send(result, deadline), deadline)
 
-        def start_tasks() -> None:
-            nonlocal is_woken
-            is_woken = False
-            while arrived:
-                tasks.add(task := loop.create_task(run(arrived.popleft())))
-                task.add_done_callback(tasks.discard)
+        tasks = TaskStarter(run)
+        return Handler(await _open(self, lambda: self._inner._serve(name, tasks.start)))
 
-        def start(reply: _queries.Reply) -> None:
-            nonlocal is_woken
-            if loop.is_closed():
-                raise RuntimeError("the event loop is closed")
-            arrived.append(reply)
-            if not is_woken:
-                is_woken = True
-                # The variables of the stream's thread are not for the application.
-                loop.call_soon_threadsafe(start_tasks, context=contextvars.Context())
-
-        return Handler(await _open(self, lambda: self._inner._serve(name, start)))
+    async def work(
+        self,
+        topic: str,
+        group: str,
+        function: Callable[[Job], Awaitable[object]],
+        *,
+        concurrency: int = 1,
+        timeout: float | None = None,
+    ) -> Worker:
+        """See `grapevine.Client.work`. Each job is a task, and fails if that is cancelled."""
+        worker = _TaskWorker(self._inner._session, topic, group, function, concurrency, timeout)
+        return Worker(await _open(self, worker._open))
 
     async def __aenter__(self) -> Self:
         return self

@@ -33,7 +33,9 @@ class Group:
             for index in range(size):
                 flags.append(f"--seed={self._start(root / f'd{index}', flags)}")
             for index in range(size):
-                self.client(index).request("GET", "/v1/ready")
+                with self.client(index) as client:
+                    client.request("GET", "/v1/ready")
+                    client.follow("flags/")  # Until this returns, a provider gives its defaults.
             self._cleanup = self._cleanup.pop_all()
 
     def client(self, index: int = 0) -> Client:

@@ -67,8 +67,8 @@ task_lint() {
 task_install() {
     crates
     cargo package --quiet --locked --no-verify --allow-dirty
-    tar -C "$OUTSIDE" -xf "$CARGO_TARGET_DIR"/package/grapevine-client-0.8.0.crate
-    application packaged 'path = "../grapevine-client-0.8.0", features = ["tls", "stream"]'
+    tar -C "$OUTSIDE" -xf "$CARGO_TARGET_DIR"/package/grapevine-client-0.9.0.crate
+    application packaged 'path = "../grapevine-client-0.9.0", features = ["tls", "stream"]'
     cp "$LIBRARY"/{conformance/driver,examples/chat}.rs src/bin
     cargo build --quiet --bin driver --bin chat
 

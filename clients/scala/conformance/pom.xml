@@ -12,7 +12,7 @@
     <dependency>
       <groupId>example.grapevine</groupId>
       <artifactId>grapevine-scala_2.13</artifactId>
-      <version>0.8.0</version>
+      <version>0.9.0</version>
     </dependency>
     <!-- Pekko logs through SLF4J, which warns if it finds no logger. -->
     <dependency>

@@ -1,6 +1,8 @@
 // Obeys the lines of the conformance suite.
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   Client,
   Closed,
@@ -17,7 +19,7 @@ type GivenCheck = gv.Check &
   Record<"interval_ms" | "timeout_ms" | "ttl_ms" | "remove_after_ms", number>;
 type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
   Record<"do" | "part" | "token_file" | "topic" | "payload" | "key" | "value" | "prefix", string> &
-  Record<"member" | "output" | "method" | "path" | "how", string> &
+  Record<"member" | "output" | "method" | "path" | "how" | "group" | "gates", string> &
   Record<
     "timeout_ms" | "ttl_ms" | "size" | "index" | "first" | "last" | "count" | "amount",
     number
@@ -27,6 +29,7 @@ type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
     saved?: boolean;
     is_idempotent?: boolean;
     repeat?: number;
+    concurrency?: number;
     wait_ms: number;
     checks?: GivenCheck[];
     body: unknown;
@@ -111,6 +114,23 @@ function echo(query: gv.Query): Uint8Array {
   return Buffer.concat([Buffer.from(`${query.sender} asks `), query.payload]);
 }
 
+/** What the workers of each group have done. */
+const jobs: Record<string, { begun: string[]; running: number; peak: number }> = {};
+const jobsOf = (l: Line) => (jobs[l.group] ??= { begun: [], running: 0, peak: 0 });
+
+async function doJob(l: Line, { payload, text, attempt }: gv.Job): Promise<void> {
+  const noted = jobsOf(l);
+  noted.begun.push(`${letters(payload)} ${attempt}`);
+  noted.peak = Math.max(noted.peak, ++noted.running);
+  try {
+    if (attempt > 1) return;
+    if (text === "fail") throw new Error("asked to fail");
+    while (text.startsWith("hold") && !existsSync(`${l.gates}/${text}`)) await sleep(10);
+  } finally {
+    noted.running--;
+  }
+}
+
 function end(how: string): void {
   if (how === "throw") throw new Error("asked to fail");
   if (how !== "signal") process.exit(how === "exit" ? 1 : 0);
@@ -182,6 +202,11 @@ const commands: Record<string, (l: Line) => unknown> = {
     return [...answers, ...Object.keys(result.missing).map((name) => `${name} is missing`)].sort();
   },
   serve: async (l) => keep(l, await client.serve(l.name, echo)),
+  async work(l) {
+    const options = { concurrency: l.concurrency, timeoutMs: l.timeout_ms };
+    keep(l, await client.work(l.topic, l.group, (job) => doJob(l, job), options));
+  },
+  jobs: (l) => ({ ...jobsOf(l), begun: jobsOf(l).begun.sort() }),
   subscribe: async (l) => keep(l, await client.subscribe({ ...l, fromOldest: l.from_oldest })),
   next: async (l) => describe((await subscription(l).next()).value),
   tally,

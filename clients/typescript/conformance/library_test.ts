@@ -221,6 +221,7 @@ await import("./progress_test.js");
 await import("./unix_test.js");
 await import("./fetch_test.js");
 await import("./saved_lists_test.js");
+await import("./worker_test.js");
 await aStoppedDaemonBlocksNoCall();
 await closingALookupLeavesEqualOnes();
 await aKeyThatHasComeAndGoneIsNoChange();

@@ -85,6 +85,7 @@ compile_examples() {
     readme_block ts 3 >caller.ts
     readme_block ts 1 >hello.ts
     readme_block ts 4 >closing.ts
+    readme_block ts 5 >worker.ts
     cp "$LIBRARY"/conformance/{*_test,shop_handler}.ts .
     # A CommonJS file gets the same class from `require` and from `import()`.
     echo 'import type { Client } from "grapevine-client";

@@ -1,11 +1,12 @@
 // Plain JavaScript can pass anything. These functions throw a TypeError for an argument whose
 // content would be lost on its way to the daemon. The daemon itself refuses other wrong values.
-import type { Filter } from "./values.js";
+import type { Filter, WorkOptions } from "./values.js";
 
 const FILTER_KEYS = ["topics", "members", "records", "keys", "services", "cursor", "fromOldest"];
 // A program's own object may well have these, beside the fields of a filter.
 const SINGULARS = ["topic", "member", "record", "key", "service"];
 const ASK_KEYS = ["where", "timeoutMs", "signal"];
+const WORK_KEYS = ["concurrency", "timeoutMs", "signal"];
 
 /** Unlike `instanceof`, this also works for values of another realm, such as a test's sandbox. */
 const kindOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1);
@@ -94,6 +95,17 @@ export function checkAskOptions(options: object): void {
   // The command and the HTTP API have this word.
   const other = "where" in options ? undefined : Object.keys(options).find(isFilterWord);
   if (other) throw new TypeError(`there is no option '${other}'; pass where instead`);
+}
+
+/** The call of a generator would count as the whole job, although it runs nothing. */
+export function checkWork(work: unknown, options: WorkOptions): void {
+  if (typeof work !== "function" || kindOf(work).includes("Generator"))
+    throw wrongType(work, "a function that does the job, and returns or resolves then");
+  requireKnownKey(options, WORK_KEYS, "options such as { concurrency: 4 }");
+  refuseNearMisses(options, WORK_KEYS);
+  const { concurrency = 1 } = options;
+  if (!Number.isInteger(concurrency) || concurrency < 1)
+    throw new TypeError(`'${concurrency}' is no concurrency; pass a whole number of 1 or more`);
 }
 
 const isFilterWord = (key: string) => isNear(key, "filter");

@@ -2,6 +2,7 @@ import {
   checkAskOptions,
   checkBytes,
   checkJson,
+  checkWork,
   escape,
   ignoredCallback,
   refuseCallbacks,
@@ -31,15 +32,18 @@ import type {
   Entry,
   Filter,
   FollowOptions,
+  Job,
   Member,
   Options,
   Query,
   QueryResult,
   Service,
+  WorkOptions,
 } from "./values.js";
 import { abortable, type Limits } from "./waiting.js";
 import { encoder, RawBody, readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
+import { Worker } from "./worker.js";
 
 export const CLIENT_OPTIONS = "overlay url token tokenFile state ca timeoutMs onError".split(" ");
 
@@ -68,11 +72,19 @@ export class Client extends Closable {
     return this.#session;
   }
 
-  /** Flushes its publishers, deregisters its instances, and ends all else that it has made. */
+  /** Waits for running jobs, flushes publishers, and ends all else that it has made. */
   close(options: Abortable): Promise<void>;
   close(): Promise<void>;
   close(options?: Abortable): Promise<void> {
     const signal = signalOfClose(options);
+    const workers = this.#session.parts.filter((part) => part instanceof Worker);
+    if (!workers.length) return this.#close(signal);
+    const ended = Promise.all(workers.map((worker) => worker.close()));
+    const closed = ended.then(() => this.#close());
+    return abortable(closed, signal);
+  }
+
+  #close(signal?: AbortSignal): Promise<void> {
     this.#senders.isClosed = true;
     if (!this.#senders.running.size && !this.#calls.isSending) return this.#session.close(signal);
     const sent = Promise.all([...this.#senders.running, this.#calls.waitWhileAnswered()]);
@@ -268,6 +280,21 @@ export class Client extends Closable {
     options?: Abortable,
   ): Promise<Handler> {
     return this.#session.add(new Handler(this.#session, name, answer), options?.signal);
+  }
+
+  /**
+   * Joins a group, of which one worker gets each event of the pattern `topic` as a job. Returning
+   * or resolving finishes the job. Throwing or rejecting fails it, so that it comes again.
+   */
+  async work(
+    topic: string,
+    group: string,
+    work: (job: Job) => unknown,
+    options: WorkOptions = {},
+  ): Promise<Worker> {
+    checkWork(work, options);
+    const worker = new Worker(this.#session, topic, group, work, options);
+    return this.#session.add(worker, options.signal);
   }
 
   /** Reads the further pages of a set, which can be deleted or replaced meanwhile. */

@@ -7,4 +7,5 @@ export type { FollowedKeys } from "./keys.js";
 export type { Lookup } from "./lookup.js";
 export type { Registration } from "./services.js";
 export type { Subscription } from "./subscription.js";
+export type { Worker } from "./worker.js";
 export type * from "./values.js";

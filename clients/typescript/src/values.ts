@@ -44,6 +44,13 @@ export interface FollowOptions extends Abortable {
   toleratesOversize?: boolean;
 }
 
+export interface WorkOptions extends Abortable {
+  /** How many jobs run at a time. Default: 1. */
+  concurrency?: number;
+  /** A job that takes longer also goes to another worker, but is not interrupted here. */
+  timeoutMs?: number;
+}
+
 /** What to follow. With nothing: all events. One that has only empty lists is refused. */
 export interface Filter {
   topics?: string[];
@@ -173,6 +180,12 @@ export interface Event extends Payload {
   publisher: string;
   sequence: number;
   published_at_ms: number;
+}
+
+/** An event for one worker of a group. */
+export interface Job extends Event {
+  /** Begins at 1. Above 1, the job may have begun before. */
+  attempt: number;
 }
 
 export type Item =

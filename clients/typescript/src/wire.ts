@@ -1,6 +1,6 @@
 // The daemon's JSON, where it differs from what applications get.
 import { checkBytes, wrongType } from "./arguments.js";
-import type { Check, Data, Entry, Event, Instance, Item, Payload } from "./values.js";
+import type { Check, Data, Entry, Event, Instance, Item, Job, Payload } from "./values.js";
 
 export type WirePayload = { payload?: string; payload_base64?: string };
 export type WireValue = { key: string; value?: string | null; value_base64?: string };
@@ -18,6 +18,7 @@ export type WireItem = { subscription?: string; cursor?: string; cause?: string 
   | Extract<Item, { type: "gap" | "missed" | "member" }>
   | { type: "service"; kind: "changed" | "removed"; instance: WireInstance }
   | (Omit<Event, keyof Payload> & WirePayload)
+  | (Omit<Job, keyof Payload | "type"> & WirePayload & { type: "job" })
   | { type: "record"; member: string; changes: WireValue[] }
   | { type: "state"; key: string; entry: WireEntry | null }
   | { type: "state_reload" | "ended"; reason: string }

@@ -7,7 +7,7 @@
     <dependency>
       <groupId>example.grapevine</groupId>
       <artifactId>grapevine-openfeature</artifactId>
-      <version>0.8.0</version>
+      <version>0.9.0</version>
     </dependency>
     <dependency>
       <groupId>dev.openfeature</groupId>

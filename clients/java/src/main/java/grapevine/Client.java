@@ -62,9 +62,24 @@ public final class Client implements AutoCloseable {
     return timeout;
   }
 
-  /** Flushes its publishers, deregisters its instances, and ends all else that it has opened. */
+  /**
+   * Closes its workers, flushes its publishers, deregisters its instances, and ends all else that
+   * it has opened. If one of its jobs calls this, it returns at once and the rest follows.
+   */
   @Override
   public void close() {
+    var workers = new ArrayList<Worker>();
+    for (Part part : session.parts()) {
+      if (part instanceof Worker worker) workers.add(worker);
+    }
+    workers.forEach(Worker::beginClosing);
+    if (Worker.isInJobOf(session)) {
+      Thread closer = Session.thread(this::close);
+      closer.setDaemon(false); // The publishers must be flushed before the program ends.
+      closer.start();
+      return;
+    }
+    workers.forEach(Worker::close); // The running jobs may still use the client.
     publishers.close();
     session.close(limit());
     publishQueue.release();
@@ -252,6 +267,16 @@ public final class Client implements AutoCloseable {
   /** Answers the queries of this name. */
   public Handler serve(String name, Function<Query, byte[]> answer) {
     return session.add(new Handler(session, name, answer), limit());
+  }
+
+  /** Runs one job at a time, with no timeout. */
+  public Worker work(String topic, String group, Worker.Task task) {
+    return work(topic, group, task, new WorkOptions());
+  }
+
+  /** Runs the task for the events of a topic pattern that this worker gets as one of the group. */
+  public Worker work(String topic, String group, Worker.Task task, WorkOptions options) {
+    return session.add(new Worker(session, topic, group, task, options), limit());
   }
 
   private TimeLimit limit() {

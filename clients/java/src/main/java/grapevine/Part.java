@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 
-/** What the stream of a client carries: a subscription, lookup, registration or handler. */
+/** What the stream of a client carries: a subscription, lookup, registration, handler or worker. */
 public abstract class Part implements AutoCloseable {
   static final Duration FOREVER = Duration.ofDays(36_500);
   final Session session;

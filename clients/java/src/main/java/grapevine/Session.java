@@ -162,12 +162,16 @@ final class Session {
 
   /** False if it has given up. The deletions then continue without the caller. */
   synchronized boolean awaitDeletions(TimeLimit limit) {
+    long ticket = queue.lastTicket();
+    return awaitClosing(this, () -> id.isEmpty() || queue.hasFinished(ticket), limit);
+  }
+
+  /** As {@link #await}, but an interruption only shortens the wait. */
+  static boolean awaitClosing(Object lock, BooleanSupplier isDone, TimeLimit limit) {
     // An interrupted thread often closes its parts and then exits, which must not be a crash.
     boolean wasInterrupted = Thread.interrupted();
-    long ticket = queue.lastTicket();
     try {
-      if (wasInterrupted) limit = limit.atMost(ANSWER_TIME);
-      return await(this, () -> id.isEmpty() || queue.hasFinished(ticket), limit);
+      return await(lock, isDone, wasInterrupted ? limit.atMost(ANSWER_TIME) : limit);
     } catch (GrapevineException interrupted) {
       return false; // The thread's flag reports it.
     } finally {
@@ -249,9 +253,7 @@ final class Session {
         if (part.mayPut) sendPut(part, streamId);
         if (part.isLeaving && !part.isDeleted) sendDelete(part, streamId);
       } catch (RuntimeException error) {
-        synchronized (this) {
-          if (id.equals(streamId)) drop(error);
-        }
+        drop(streamId, error);
       }
     }
     drop(new Closed());
@@ -264,6 +266,7 @@ final class Session {
       if (part.attachedTo.equals(streamId)) return;
       body = part.body();
       if (body == null) return;
+      if (part instanceof Worker worker) worker.claimJobs(streamId, body);
       part.attachedTo = streamId;
     }
     if (part instanceof Subscription) startReports(streamId);
@@ -314,6 +317,11 @@ final class Session {
   /** No answer ends the stream, so a short timeout of the client does not apply here. */
   private Json change(String method, String path, Object body) {
     return http.once(method, "sessions/" + path, body, TimeLimit.after(SILENCE_MAX));
+  }
+
+  /** Ends this stream, unless it has ended. */
+  synchronized void drop(String streamId, Exception reason) {
+    if (id.equals(streamId)) drop(reason);
   }
 
   private synchronized void drop(Exception reason) {
@@ -424,6 +432,11 @@ final class Session {
   }
 
   static void warn(String message) {
-    System.getLogger("grapevine").log(System.Logger.Level.WARNING, message);
+    warn(message, null);
+  }
+
+  /** The cause may be null. */
+  static void warn(String message, Throwable cause) {
+    System.getLogger("grapevine").log(System.Logger.Level.WARNING, message, cause);
   }
 }

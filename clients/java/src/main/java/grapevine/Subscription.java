@@ -143,7 +143,7 @@ public final class Subscription extends Part {
   }
 
   /** Without reflection, because events are frequent. */
-  private static Item readEvent(Json data) {
+  static Item.Event readEvent(Json data) {
     return new Item.Event(
         data.text("id"),
         data.text("topic"),

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sort"
+	"strings"
+	"sync"
+	"time"
+
+	gv "grapevine.example/grapevine"
+)
+
+// jobNotes has the jobs that this process has got in one group.
+type jobNotes struct {
+	mutex         sync.Mutex
+	begun         []string
+	running, peak int
+}
+
+var notesByGroup = map[string]*jobNotes{}
+
+func notesOf(group string) *jobNotes {
+	if notesByGroup[group] == nil {
+		notesByGroup[group] = &jobNotes{}
+	}
+	return notesByGroup[group]
+}
+
+func work(l line) (*gv.Worker, error) {
+	notes := notesOf(l.Group)
+	return client.Work(ctx, l.Topic, l.Group, func(_ context.Context, job gv.Job) error {
+		payload := describe(job.Payload)
+		notes.begin(fmt.Sprint(payload, " ", job.Attempt))
+		defer notes.end()
+		if job.Attempt == 1 && payload == "fail" {
+			return errors.New("asked to fail")
+		}
+		for job.Attempt == 1 && strings.HasPrefix(payload, "hold") {
+			if _, err := os.Stat(filepath.Join(l.Gates, payload)); err == nil {
+				break
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		return nil
+	}, gv.WorkOptions{Concurrency: l.Concurrency, Timeout: l.Timeout})
+}
+
+func (n *jobNotes) begin(text string) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.begun = append(n.begun, text)
+	if n.running++; n.running > n.peak {
+		n.peak = n.running
+	}
+}
+
+func (n *jobNotes) end() {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.running--
+}
+
+func (n *jobNotes) report() map[string]any {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	begun := append([]string{}, n.begun...)
+	sort.Strings(begun)
+	return map[string]any{"begun": begun, "running": n.running, "peak": n.peak}
+}

@@ -1,0 +1,69 @@
+// Workers with wrong arguments, and closes that the scenarios cannot ask of every language.
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "grapevine-client";
+import { Group } from "grapevine-client/testing";
+
+const group = await Group.start(1);
+const observer = group.client();
+
+async function expectGroup(name: string, wanted: Record<string, number>): Promise<void> {
+  type Groups = { groups: Record<string, unknown>[] };
+  for (const end = performance.now() + 60_000; ; await sleep(10)) {
+    const { groups } = await observer.request<Groups>("GET", "groups");
+    const found = groups.find((each) => each.name === name);
+    if (Object.entries(wanted).every(([key, value]) => found?.[key] === value)) return;
+    assert.ok(performance.now() < end, JSON.stringify(found));
+  }
+}
+
+async function wrongArgumentsAreRefused(): Promise<void> {
+  for (const work of [
+    undefined,
+    "send",
+    { concurrency: 2 },
+    function* () {},
+    async function* () {},
+  ])
+    await assert.rejects(observer.work("t", "wrong", work as never), TypeError);
+  const wrong = [4, { slots: 4 }, { concurrency: 0 }, { concurrency: 2, timeout: 5 }, () => {}];
+  for (const options of wrong)
+    await assert.rejects(observer.work("t", "wrong", String, options as never), TypeError);
+}
+
+async function aJobCanCloseItsClientAndStillUseIt(): Promise<void> {
+  const client = group.client();
+  await client.publish("closing");
+  const worker = await client.work("closing", "closing", async () => {
+    void client.close();
+    await expectGroup("closing", { slots: 0 });
+    await client.publisher().publish("after");
+  });
+  await worker.wait();
+  await expectGroup("closing", { done: 1, failed: 0, workers: 0 });
+  await client.close();
+}
+
+async function aLongCloseIsLoggedAndAnAbortedOneGoesOn(): Promise<void> {
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  const onError = ({ message }: Error) => void (message.includes("still waits") && release());
+  const client = new Client({ state: group.states[0], timeoutMs: 500, onError });
+  let begin = () => {};
+  const begun = new Promise<void>((resolve) => (begin = resolve));
+  await observer.publish("long");
+  const worker = await client.work("long", "long", () => (begin(), released));
+  await begun;
+  await assert.rejects(worker.close({ signal: AbortSignal.abort() }), { name: "AbortError" });
+  await expectGroup("long", { done: 1, failed: 0, workers: 0 });
+  await client.close();
+}
+
+try {
+  await wrongArgumentsAreRefused();
+  await aJobCanCloseItsClientAndStillUseIt();
+  await aLongCloseIsLoggedAndAnAbortedOneGoesOn();
+} finally {
+  await observer.close();
+  await group.close();
+}

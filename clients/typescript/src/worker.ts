@@ -1,0 +1,136 @@
+// Runs the jobs of a group. The daemon keeps to the slots, so each job starts when it arrives.
+import { signalOfClose } from "./closable.js";
+import { isFinalRefusal, Refused, toError } from "./errors.js";
+import { Part, type Session } from "./session.js";
+import type { Abortable, Job, WorkOptions } from "./values.js";
+import { abortable, pauseMs, sleep } from "./waiting.js";
+import { readPayload, type WireItem } from "./wire.js";
+
+const ANSWERS_MAX = 1024; // The daemon's limit for one request. At the limit, the rest goes next.
+
+/** One delivery of a job. After a timeout, two of them can have the same id. */
+type Run = { id: string; isDone: boolean };
+const idOf = (run: Run) => run.id;
+
+/** Runs the jobs of a group until it is closed. */
+export class Worker extends Part {
+  readonly #running = new Set<Run>();
+  readonly #unconfirmed: Run[] = []; // Runs that have ended, in that order.
+  #putIn?: string; // The id of the last session that was told which jobs run.
+  #acceptedIn?: string; // The id of the last session that has accepted the worker.
+  #isSending = false;
+  #closed?: Promise<void>;
+
+  constructor(
+    session: Session,
+    topic: string,
+    private readonly group: string,
+    private readonly work: (job: Job) => unknown,
+    { concurrency = 1, timeoutMs }: WorkOptions,
+  ) {
+    const timeout_ms = timeoutMs === Infinity ? undefined : timeoutMs;
+    super(session, "workers", { topic, group, slots: concurrency, timeout_ms });
+  }
+
+  /** Resolves when the worker is closed. Rejects with a refusal of the daemon that ends it. */
+  async wait(options?: Abortable): Promise<void> {
+    await this.until(() => false, undefined, options?.signal);
+    await abortable(Promise.resolve(this.#closed), options?.signal);
+  }
+
+  /** Takes no new job, and waits for the running ones. So a job may call it, but not await it. */
+  override close(options: Abortable): Promise<void>;
+  override close(): Promise<void>;
+  override close(options?: Abortable): Promise<void> {
+    return abortable((this.#closed ??= this.#close()), signalOfClose(options));
+  }
+
+  /** @internal */
+  override body(): object {
+    if (this.#putIn === this.session.id) return this.wanted;
+    this.#putIn = this.session.id;
+    const running = [...this.#running, ...this.#unconfirmed].map(idOf);
+    return { ...this.wanted, running };
+  }
+
+  /** @internal */
+  override accepted(): void {
+    this.#acceptedIn = this.#putIn;
+    void this.#sendAnswers();
+  }
+
+  /** @internal The deletion of the part returns the jobs that are not started. */
+  take(item: WireItem): void {
+    if (item.type !== "job" || this.#closed) return;
+    void this.#run(Object.assign(item, readPayload(item), { type: "event" }) as unknown as Job);
+  }
+
+  async #run(job: Job): Promise<void> {
+    const { id, attempt } = job;
+    const run = { id, isDone: false };
+    this.#running.add(run);
+    try {
+      await this.work.call(undefined, job);
+      run.isDone = true;
+    } catch (cause) {
+      const what = `the job ${id} of '${this.group}' has failed in attempt ${attempt}`;
+      const { stack = "", message } = toError(cause);
+      const why = stack.includes(message) ? stack : message; // Only V8's stack has the message.
+      this.session.onError(new Error(`${what}: ${why}`, { cause }));
+    } finally {
+      this.#running.delete(run);
+      this.#unconfirmed.push(run);
+      this.changed.notify();
+      void this.#sendAnswers();
+    }
+  }
+
+  /** Answers that come up during a request go together in the next one. */
+  async #sendAnswers(): Promise<void> {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    const { session } = this;
+    let failures = 0;
+    let hasLogged = false;
+    while (this.#unconfirmed.length && this.#acceptedIn === session.id && !this.error) {
+      const sessionId = session.id;
+      const runs = this.#unconfirmed.slice(0, ANSWERS_MAX);
+      const ids = (isDone: boolean) => runs.filter((run) => run.isDone === isDone).map(idOf);
+      const path = `sessions/${sessionId}/workers/${this.name}/answers`;
+      try {
+        await session.http.request("POST", path, { done: ids(true), failed: ids(false) });
+        // A newer session was told that these jobs run.
+        if (session.id === sessionId) this.#unconfirmed.splice(0, runs.length);
+        this.changed.notify();
+        failures = 0;
+      } catch (cause) {
+        // The stream notices an outage, and logs it.
+        if (cause instanceof Refused && isFinalRefusal(cause) && !hasLogged) {
+          hasLogged = true;
+          session.onError(new Error(`cannot report the end of jobs: ${cause.message}`, { cause }));
+        }
+        await sleep(pauseMs(failures++));
+      }
+    }
+    this.#isSending = false;
+  }
+
+  async #close(): Promise<void> {
+    const { session, changed } = this;
+    const { timeoutMs } = session.http;
+    this.wanted = { ...this.wanted, slots: 0 };
+    this.attachedTo = "";
+    session.attach(this).catch(session.onError);
+    const isIdle = () => !this.#running.size;
+    if (!(await changed.until(isIdle, timeoutMs))) {
+      const cure = "a job that awaits the close of its worker or client never ends";
+      session.onError(new Error(`closing still waits for jobs of '${this.group}'; ${cure}`));
+      await changed.until(isIdle);
+    }
+    await changed.until(() => this.error ?? !this.#unconfirmed.length, timeoutMs);
+    const count = this.#unconfirmed.length;
+    const message = `the daemon lacks the results of ${count} jobs, which may run again`;
+    if (count) session.onError(new Error(message));
+    await super.close();
+  }
+}
