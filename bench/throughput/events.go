@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,8 +55,12 @@ func awaitDelivery(all subscribers, sent int64, begun meter) []figure {
 func bulkEvents(hostCount, size int) func(string) []figure {
 	return func(system string) []figure {
 		p, all := connect(busOf(system, bufferedPublisher), hostCount)
+		lead := int64(min(leadEventsMax, leadBytesMax/size))
+		if *isUnbounded {
+			lead = math.MaxInt64
+		}
 		begun := readMeter()
-		sent := publishFor(*loadTime, p, all, size, int64(min(leadEventsMax, leadBytesMax/size)))
+		sent := publishFor(*loadTime, p, all, size, lead)
 		return awaitDelivery(all, sent, begun)
 	}
 }
@@ -80,6 +85,9 @@ func script(interpreter string, arguments ...string) *exec.Cmd {
 func permitRounds(input io.WriteCloser, all subscribers) {
 	const eventsPerRound = 1000 // As in the scripts.
 	defer input.Close()
+	if *isUnbounded {
+		return
+	}
 	var permitted int64
 	for end := time.Now().Add(*loadTime + silenceMax); time.Now().Before(end); {
 		received, _, _ := all.totals()

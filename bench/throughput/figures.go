@@ -13,7 +13,7 @@ type figure struct {
 }
 
 // These figures must be 0. They are summed over the runs, since a median would hide one bad run.
-var faults = []string{"lost", "disordered", "deaths", "gap_errors", "dns_failed"}
+var faults = []string{"lost", "repeated", "disordered", "deaths", "gap_errors", "dns_failed"}
 
 // runs has the figures of each run of one system, always in the same order.
 type runs [][]figure

@@ -26,8 +26,11 @@ var (
 	runCount      = flag.Int("runs", 3, "the runs of each row; the flood has one")
 	loadTime      = flag.Duration("time", 2*time.Second, "the length of the load in each run")
 	floodTime     = flag.Duration("flood", time.Minute, "the length of the flood")
+	backlogMax    = flag.Int64("backlog", 20_000, "the most unfinished jobs")
+	memoryTime    = flag.Duration("memory", 0, "only run jobs for this long, and print memory")
 	agentFlags    = flag.String("agent", "", "further flags of 'grapevine agent'")
 	inside        = flag.String("inside", "", "(internal) the run that this process makes")
+	isUnbounded   = flag.Bool("unbounded", false, "(internal) the publisher has no lead")
 	background    = context.Background()
 )
 
@@ -56,6 +59,9 @@ var rows = []row{
 	{"flood", "", measureFlood},
 	{"burst", "", measureBurst},
 	{"many", "nats", measureManyPublishers},
+	{"jobs/1", "nats", jobs(1)},
+	{"jobs/64", "nats", jobs(64)},
+	{memoryRow, "", measureJobMemory},
 	{"keys/put/1", "etcd", keyWrites(1)},
 	{"keys/put/64", "etcd", keyWrites(64)},
 	{"keys/get/1", "etcd", keyReads(1)},
@@ -65,7 +71,7 @@ var rows = []row{
 // systems returns those that the command line has chosen for this row.
 func (r row) systems() []string {
 	return slices.DeleteFunc([]string{"grapevine", r.peer}, func(system string) bool {
-		return system == "" ||
+		return system == "" || (r.name == memoryRow) != (*memoryTime > 0) ||
 			!must(regexp.MatchString(*rowPattern, r.name)) ||
 			!must(regexp.MatchString(*systemPattern, system))
 	})
@@ -81,8 +87,8 @@ func main() {
 	if flag.NArg() > 0 {
 		log.Fatalf("error: %q is no option: choose rows with -rows", flag.Arg(0))
 	}
-	if *runCount < 1 || *loadTime <= 0 || *floodTime <= 0 {
-		log.Fatal("error: -runs, -time and -flood must be above 0")
+	if *runCount < 1 || *loadTime <= 0 || *floodTime <= 0 || *backlogMax < 1 {
+		log.Fatal("error: -runs, -time, -flood and -backlog must be above 0")
 	}
 	rows = slices.DeleteFunc(rows, func(r row) bool { return len(r.systems()) == 0 })
 	if len(rows) == 0 {
@@ -128,13 +134,17 @@ func printVersions() {
 	}
 }
 
+// The publishers of these rows also run without their lead, which can be faster or lose events.
+var rowsWithLead = regexp.MustCompile(`^(events|line)/`)
+
 // runRow lets the systems take turns, so that a change of the machine's speed affects both.
+// The row shows each system's best rate without a loss.
 func runRow(ctx context.Context, r row) (hasPassed bool) {
-	results, count := map[string]runs{}, *runCount
-	if r.name == "flood" {
+	results, unbounded, count := map[string]runs{}, map[string]runs{}, *runCount
+	if r.name == "flood" || r.name == memoryRow {
 		count = 1
 	}
-	for range count {
+	for round := range count {
 		for _, system := range r.systems() {
 			figures, err := runApart(ctx, r.name, system)
 			if err != nil {
@@ -142,22 +152,39 @@ func runRow(ctx context.Context, r row) (hasPassed bool) {
 				return false
 			}
 			results[system] = append(results[system], figures)
+			if !rowsWithLead.MatchString(r.name) || len(unbounded[system]) < round {
+				continue
+			}
+			// A publisher that its server disconnects fails the run, which is a loss too.
+			figures, err = runApart(ctx, r.name, system, "-unbounded")
+			if err == nil && !(runs{figures}).hasFault() {
+				unbounded[system] = append(unbounded[system], figures)
+			}
+		}
+	}
+	hasPassed = !results["grapevine"].hasFault()
+	for system, all := range unbounded {
+		if len(all) == count && all.summary(0) > results[system].summary(0) {
+			for index := range all {
+				all[index] = append(all[index], figure{"unbounded", 1})
+			}
+			results[system] = all
 		}
 	}
 	printRow(r, results)
-	return !results["grapevine"].hasFault()
+	return hasPassed
 }
 
 // runApart gives a run its own network, processes and folder. In a user namespace, servers cannot
 // exceed the kernel's limits of buffers, as under their systemd units.
-func runApart(ctx context.Context, name, system string) ([]figure, error) {
+func runApart(ctx context.Context, name, system string, flags ...string) ([]figure, error) {
 	folder := must(os.MkdirTemp("", "throughput"))
 	defer os.RemoveAll(folder)
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+*floodTime+*loadTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+*floodTime+*loadTime+*memoryTime)
 	defer cancel()
 	command := exec.CommandContext(ctx, "unshare", "--map-root-user", "--net", "--pid",
 		"--kill-child", "--mount-proc", must(os.Executable()), "-inside", name+" "+system)
-	command.Args = append(command.Args, os.Args[1:]...)
+	command.Args = slices.Concat(command.Args, flags, os.Args[1:])
 	command.Dir, command.Env = folder, append(os.Environ(), serverVariable+"="+programOf(system))
 	return figuresOf(command)
 }

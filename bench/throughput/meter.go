@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -41,11 +42,15 @@ func (m meter) costs(sent, delivered int64) []figure {
 	}
 }
 
-func largestMB(field string) (largest float64) {
+func largestMB(field string) float64 { return slices.Max(sizesMB(field)) }
+
+// sizesMB reads a field of each server's status.
+func sizesMB(field string) (sizes []float64) {
 	for _, pid := range servers {
-		largest = max(largest, numberIn(fmt.Sprintf("/proc/%d/status", pid), field+`:\s*(\d+)`))
+		kibibytes := numberIn(fmt.Sprintf("/proc/%d/status", pid), field+`:\s*(\d+)`)
+		sizes = append(sizes, kibibytes*1024/1e6)
 	}
-	return largest * 1024 / 1e6
+	return sizes
 }
 
 func numberIn(path, pattern string) float64 {

@@ -126,14 +126,16 @@ cluster {
 `
 
 // startNATS makes a full mesh with a server on each host.
-func startNATS(count int) {
+func startNATS(count int) { startNATSWith(count, func(int) string { return "" }) }
+
+func startNATSWith(count int, moreConfig func(host int) string) {
 	const routesPerPeer = 4 // A pool of three, and one for the system account.
 	makeCertificate(count)
 	for host := range count {
 		path := fmt.Sprintf("h%d.conf", host)
 		config := fmt.Appendf(nil, natsConfig, host, 4222+host, addressOf(host),
 			advertisedAddressOf(host), advertisedAddressOf(0))
-		check(os.WriteFile(path, config, 0o600))
+		check(os.WriteFile(path, append(config, moreConfig(host)...), 0o600))
 		serve(host, "-c "+path)
 		await("a server", func() bool { return hasRoutes(host, 0) })
 	}
