@@ -24,7 +24,7 @@ jobs:
           apt-get update
           apt-get install --yes --no-install-recommends ca-certificates git python3-pip
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: ./dev package image
       - name: Check that the tag names the version of the program
         run: test "$(build/release/grapevine --version)" = "grapevine ${GITHUB_REF_NAME#v}"
@@ -34,7 +34,7 @@ jobs:
           cd clients/typescript
           npm ci
           npm pack --pack-destination ../../build/packages
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: build/packages
@@ -48,7 +48,7 @@ jobs:
       contents: write
       packages: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
       # Before the release, because only this step can be repeated.

@@ -1,7 +1,7 @@
 # Three daemons on a bridge network. See packaging/README.md.
 # The project has no `name`, because Debian 12's Compose 1.29 refuses that key.
 x-daemon: &daemon
-  image: localhost/grapevine:0.8.0
+  image: localhost/grapevine:0.9.0
   environment:
     GRAPEVINE_OVERLAY_NAME: prod
     GRAPEVINE_OVERLAY_KEYS: ${OVERLAY_KEY:?set it to the output of grapevine keys generate}

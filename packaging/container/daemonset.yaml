@@ -49,6 +49,9 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: grapevine}
     spec:
+      # A daemon that cannot start blocks rolling updates, so other nodes get none. The image of a
+      # release is for amd64; if you have built yours for another architecture, name that one.
+      nodeSelector: {kubernetes.io/os: linux, kubernetes.io/arch: amd64}
       priorityClassName: grapevine
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
@@ -60,7 +63,7 @@ spec:
       initContainers:
         # Kubernetes creates a hostPath for root, and does not apply fsGroup to it.
         - name: own-state
-          image: localhost/grapevine:0.8.0
+          image: localhost/grapevine:0.9.0
           command:
             - sh
             - -ec
@@ -78,7 +81,7 @@ spec:
             - {name: socket, mountPath: /run/grapevine}
         # Variables can define only one overlay, so the further ones go into a file.
         - name: environments
-          image: localhost/grapevine:0.8.0
+          image: localhost/grapevine:0.9.0
           command:
             - sh
             - -ec
@@ -122,7 +125,7 @@ spec:
             - {name: config, mountPath: /etc/grapevine}
       containers:
         - name: grapevine
-          image: localhost/grapevine:0.8.0
+          image: localhost/grapevine:0.9.0
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}

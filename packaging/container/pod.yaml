@@ -30,10 +30,12 @@ metadata:
   name: web
   namespace: default
 spec:
+  # Only the nodes that daemonset.yaml selects have a daemon.
+  nodeSelector: {kubernetes.io/os: linux, kubernetes.io/arch: amd64}
   containers:
     # Replace this with your application. It needs nothing of Grapevine.
     - name: web
-      image: localhost/grapevine:0.8.0
+      image: localhost/grapevine:0.9.0
       command: [sh, -c, "trap exit TERM; busybox httpd -f -p 8080 -h /usr/share/grapevine & wait"]
       # Kubernetes stops both containers at once. Keep serving while the other one drains.
       lifecycle:
@@ -45,7 +47,7 @@ spec:
         capabilities: {drop: [ALL]}
         seccompProfile: {type: RuntimeDefault}
     - name: register
-      image: localhost/grapevine:0.8.0
+      image: localhost/grapevine:0.9.0
       # Each replica on a node needs its own id.
       args: [service, run, web, "--id=web-$(POD_IP)", "--address=$(POD_IP)", --port=8080, --tcp,
              "--", busybox, sleep, inf]

@@ -4,6 +4,7 @@ They are part of `./dev test platforms`. Nothing runs a pod here: test_recipes.p
 """
 
 import contextlib
+import json
 import os
 import re
 import subprocess
@@ -84,6 +85,14 @@ def cluster() -> Iterator[Place]:
         yield place
 
 
+def create_node(system: str, architecture: str) -> str:
+    """The command that creates the node SYSTEM-ARCHITECTURE, with the labels of a kubelet."""
+    labels = {"kubernetes.io/os": system, "kubernetes.io/arch": architecture}
+    node = {"apiVersion": "v1", "kind": "Node",
+            "metadata": {"name": f"{system}-{architecture}", "labels": labels}}
+    return f"echo '{json.dumps(node)}' | kubectl create -f -"
+
+
 def test_kubernetes_admits_the_manifests() -> None:
     with cluster() as place:
         # There is no Docker here, and the commands behind `apply` need a pod that runs.
@@ -94,12 +103,13 @@ def test_kubernetes_admits_the_manifests() -> None:
             -1, "kubectl label namespace prod pod-security.kubernetes.io/enforce=restricted\n"
             "until kubectl -n prod get serviceaccount default; do sleep 0.2; done")
         done = place.attempt("\n".join([
-            """echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "one"}}' |
-                kubectl create -f -""", *commands]))
+            create_node("windows", "amd64"), create_node("linux", "arm64"),
+            create_node("linux", "amd64"), *commands]))
         check(done.returncode == 0 and "Warning" not in done.stdout,
               "the commands of the page work, and the example's pod is `restricted`", done.stdout)
-        place.shows("a node gets the pod of a daemon",
-                    "kubectl -n grapevine get pods -o jsonpath={..containers[*].name}", "grapevine")
+        place.shows("only the node that can run the image gets the pod of a daemon",
+                    "kubectl -n grapevine get pods -o jsonpath={..matchFields[*].values[*]}",
+                    "linux-amd64")
         place.shows("the claim gets its volume",
                     "kubectl -n prod get pvc grapevine -o jsonpath={.status.phase}", "Bound")
 

@@ -1,7 +1,7 @@
 # A daemon and two replicas of a web application. See docs/guide/run-in-containers.md.
 services:
   grapevine:
-    image: localhost/grapevine:0.8.0
+    image: localhost/grapevine:0.9.0
     hostname: grapevine
     environment:
       GRAPEVINE_OVERLAY_NAME: chat
@@ -15,7 +15,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges"]
     restart: unless-stopped
-  web:
+  web: &web
     # Replace this with your application.
     image: localhost/chat:1
     group_add: ["9470"]
@@ -24,9 +24,12 @@ services:
     volumes: ["socket:/run/grapevine:ro"]
     # Compose then stops the daemon last, so that it gets the last broadcasts.
     depends_on: [grapevine]
-    ports: ["127.0.0.1:3000-3001:3000"]
-    deploy: {replicas: 2}
+    ports: ["127.0.0.1:3000:3000"]
     restart: unless-stopped
+  # The second replica is its own service, because Docker Desktop fails on a range of ports.
+  web2:
+    <<: *web
+    ports: ["127.0.0.1:3001:3000"]
 volumes:
   socket: {}
   state: {}

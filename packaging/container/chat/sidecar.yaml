@@ -40,7 +40,7 @@ spec:
       securityContext: {fsGroup: 9470, fsGroupChangePolicy: OnRootMismatch}
       containers:
         - name: grapevine
-          image: localhost/grapevine:0.8.0
+          image: localhost/grapevine:0.9.0
           env:
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
@@ -106,7 +106,7 @@ spec:
     spec:
       initContainers:
         - name: grapevine
-          image: localhost/grapevine:0.8.0
+          image: localhost/grapevine:0.9.0
           # This makes it a sidecar, which starts before the application and stops after it.
           restartPolicy: Always
           env:

@@ -47,6 +47,8 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: chat}
     spec:
+      # Only the nodes that daemonset.yaml selects have a daemon.
+      nodeSelector: {kubernetes.io/os: linux, kubernetes.io/arch: amd64}
       # The group of the socket.
       securityContext: {supplementalGroups: [9470]}
       containers:
