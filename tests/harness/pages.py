@@ -13,8 +13,10 @@ import textwrap
 
 KINDS = ("sh", "toml", "json", "output", "text")
 _LANGUAGES = ("python", "js", "go", "java")
-# test_subscribers.py, test_state_following.py and tests/frameworks run the programs of these pages.
-_PAGES_WITH_PROGRAMS = ("guide/events.md", "guide/state.md", "guide/frameworks.md", "README.md")
+# test_guide_programs.py, test_subscribers.py, test_state_following.py and tests/frameworks run the
+# programs of these pages.
+_PAGES_WITH_PROGRAMS = ("guide/events.md", "guide/state.md", "guide/frameworks.md",
+                        "guide/groups.md", "guide/queries.md", "guide/testing.md", "README.md")
 
 _FENCE = re.compile(r"^( *)```(\S*)$")
 _HIDDEN = re.compile(r"<!-- shown by: (.*?) -->")
