@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(grapevine VERSION 0.8.0 LANGUAGES CXX)
+project(grapevine VERSION 0.9.0 LANGUAGES CXX)
 
 option(GRAPEVINE_TESTS "Build unit tests and simulations" ON)
 option(GRAPEVINE_FUZZ "Build the libFuzzer targets (clang only)" OFF)
