@@ -167,7 +167,7 @@ class Worker(Part):
                 continue
             next_pauses = pauses()
             with session.lock:
-                if session.id == session_id:  # A newer session was told that these jobs run.
+                if session.id == session_id:  # A newer session still needs these answers.
                     del self._unconfirmed[: len(runs)]
 
 

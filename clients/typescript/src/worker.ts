@@ -16,7 +16,7 @@ const idOf = (run: Run) => run.id;
 export class Worker extends Part {
   readonly #running = new Set<Run>();
   readonly #unconfirmed: Run[] = []; // Runs that have ended, in that order.
-  #putIn?: string; // The id of the last session that was told which jobs run.
+  #putIn?: string; // The id of the last session to which we sent the running jobs.
   #acceptedIn?: string; // The id of the last session that has accepted the worker.
   #isSending = false;
   #closed?: Promise<void>;
@@ -99,7 +99,7 @@ export class Worker extends Part {
       const path = `sessions/${sessionId}/workers/${this.name}/answers`;
       try {
         await session.http.request("POST", path, { done: ids(true), failed: ids(false) });
-        // A newer session was told that these jobs run.
+        // A newer session holds these jobs as running, so it still needs the answers.
         if (session.id === sessionId) this.#unconfirmed.splice(0, runs.length);
         this.changed.notify();
         failures = 0;

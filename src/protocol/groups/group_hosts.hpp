@@ -44,7 +44,7 @@ public:
     [[nodiscard]] std::vector<Offer> offers() const;
     /// The peers that may know of a job that has begun, with those that have slots first.
     [[nodiscard]] std::vector<MemberId> witnesses() const;
-    /// The peer that takes over when we stop; nobody if there is none.
+    /// The peer that takes over when we stop. Returns nobody if no peer can.
     [[nodiscard]] MemberId successor() const;
     [[nodiscard]] const std::map<MemberId, Presence>& presence() const { return presence_; }
 

@@ -31,7 +31,7 @@ std::string established_key(wire::GroupId id) {
     return definition_key(id) + '!';
 }
 
-/// Reads the next word of `text` as a hexadecimal number; 0 if it is none.
+/// Reads the next word of `text` as a hexadecimal number. Returns 0 for any other word.
 std::uint32_t pop_number(std::string_view& text) {
     const std::string_view word = text.substr(0, text.find(' '));
     text.remove_prefix(std::min(word.size() + 1, text.size()));

@@ -53,7 +53,7 @@ public:
     /// Frees our copy, which leaves a hole.
     void forget(std::uint64_t sequence);
 
-    /// The oldest job here without a row; 0 if there is none.
+    /// The oldest job here without a row. Returns 0 if every job has a row.
     [[nodiscard]] std::uint64_t next_to_begin();
     /// The finished events around this one.
     [[nodiscard]] std::optional<Range> finished_at(std::uint64_t sequence) const;

@@ -27,7 +27,7 @@ struct WorkerGroups : ::testing::Test {
     }
     void SetUp() override { ASSERT_TRUE(start_and_converge(world)); }
 
-    /// The message of the refusal; empty if there is none.
+    /// Returns the message of the refusal, or an empty string on success.
     std::string put(const std::string& name, const std::string& pattern) {
         return world.command(0, "work", [&](overlay::Overlay& overlay, Instant now) {
             const auto outcome = overlay.node(now)->groups(now)->put_worker(

@@ -49,7 +49,7 @@ public:
     void kill(std::size_t worker);
     [[nodiscard]] bool has_ended(std::size_t worker) const { return workers_[worker].has_ended; }
 
-    /// One event that is a job of each group, and one that is none.
+    /// Publishes one event that is a job of each group, and one that matches no group.
     JobNumber publish(HostIndex host, std::size_t bytes = 40);
     /// Events of another topic displace all others of this host from the retention.
     void flood(HostIndex host);
