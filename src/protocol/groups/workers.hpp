@@ -45,7 +45,6 @@ public:
 
     /// A worker with a free slot. Workers take turns.
     [[nodiscard]] std::optional<WorkerId> pick_free();
-    [[nodiscard]] bool has(WorkerId worker) const { return workers_.contains(worker); }
     [[nodiscard]] std::size_t count() const { return workers_.size(); }
     [[nodiscard]] std::uint32_t slots() const;
     /// The slots that are not overdue, and as many more as the workers finish in 20 ms. So fast
