@@ -53,6 +53,8 @@ struct GroupView {
     std::uint64_t workers = 0;
     std::uint64_t slots = 0;
     std::vector<Host> hosts{};
+    /// The names of hosts that had workers, and are out of reach or restart their daemon.
+    std::vector<std::string> absent_hosts{};
     std::uint64_t waiting = 0;
     std::uint64_t running = 0;
     std::optional<std::int64_t> oldest_age_ms{};

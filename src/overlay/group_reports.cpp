@@ -18,8 +18,8 @@ std::string job_id_text(const protocol::EventKey& job) {
 
 }  // namespace
 
-control::GroupView view_of_group(const protocol::Node& node, Instant now,
-                                 const protocol::Groups::Entry& entry) {
+control::GroupView view_of_group(const protocol::Node& node, Instant now, wire::GroupId id) {
+    const protocol::Groups::Entry& entry = node.groups().all().at(id);
     const protocol::Group& group = *entry.group;
     const protocol::Group::Status status = group.status(now);
     control::GroupView view{.name = group.definition().name,
@@ -50,13 +50,20 @@ control::GroupView view_of_group(const protocol::Node& node, Instant now,
         if (group.hosts().is_peer(host)) add(host, presence.workers, presence.slots);
     }
     std::ranges::stable_sort(view.hosts, {}, &control::GroupView::Host::name);
+    for (const MemberId host : node.groups().hosts_with_workers(id)) {
+        const protocol::Member* const member = node.membership().find(host);
+        if (member != nullptr &&
+            std::ranges::count(view.hosts, host, &control::GroupView::Host::id) == 0)
+            view.absent_hosts.push_back(member->record->name);
+    }
+    std::ranges::sort(view.absent_hosts);
     return view;
 }
 
 std::vector<control::GroupView> group_views(const protocol::Node& node, Instant now) {
     std::vector<control::GroupView> views;
     for (const auto& [id, entry] : node.groups().all())
-        views.push_back(view_of_group(node, now, entry));
+        views.push_back(view_of_group(node, now, id));
     std::ranges::sort(views, {}, [](const auto& view) { return std::tie(view.name, view.topic); });
     return views;
 }

@@ -11,7 +11,7 @@
 namespace grapevine::overlay {
 
 [[nodiscard]] control::GroupView view_of_group(const protocol::Node& node, Instant now,
-                                               const protocol::Groups::Entry& entry);
+                                               wire::GroupId id);
 /// By name and topic.
 [[nodiscard]] std::vector<control::GroupView> group_views(const protocol::Node& node, Instant now);
 

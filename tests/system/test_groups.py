@@ -69,6 +69,26 @@ def test_a_backlog_outlasts_a_flood_and_a_restart_of_every_daemon() -> None:
         assert sorted(re.findall(r"order-\d+", processes.log("worker"))) == sorted(jobs)
 
 
+def test_a_group_is_not_retired_while_the_daemon_of_its_workers_is_away() -> None:
+    with Overlay() as overlay, Processes() as processes:
+        here, there = overlay.add("a"), overlay.add("b")
+        processes.callback(start_worker(processes, there).kill)
+        becomes(lambda: group(here).get("workers"), 1)
+        there.stop()
+        becomes(lambda: group(here)["absent_hosts"], ["b"])
+        assert here.ask_overlay("DELETE", "/groups/mailers").status == 409
+
+        def retire(*words: str) -> subprocess.CompletedProcess[str]:
+            return subprocess.run([BINARY, "retire", *words], text=True, check=False,
+                                  env=environment(GRAPEVINE_STATE=str(here.state)),
+                                  capture_output=True, timeout=PATIENCE)
+
+        assert "run: grapevine retire --host b" in retire("mailers").stderr
+        eventually(lambda: retire("--host", "b").returncode == 0, "the host has left")
+        becomes(lambda: group(here)["absent_hosts"], [])
+        assert "retired the group mailers" in retire("mailers").stdout
+
+
 def test_a_full_group_reports_and_logs_its_drops() -> None:
     with Overlay() as overlay, Processes() as processes:
         host = overlay.add("a", "--retention-bytes", "1MiB")

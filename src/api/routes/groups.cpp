@@ -95,6 +95,8 @@ void add_fields(AnswerFields& to, const control::GroupView& group) {
     to.add("workers", group.workers);
     to.add("slots", group.slots);
     to.add("hosts", group.hosts, {"The living hosts with workers."});
+    to.add("absent_hosts", group.absent_hosts,
+           {"The names of hosts that had workers, and whose daemon is away."});
     to.add("waiting", group.waiting, {"Also jobs that rest after a failure."});
     to.add("running", group.running, {"Also jobs that a host has queued for its workers."});
     to.add_optional("oldest_age_ms", group.oldest_age_ms,
@@ -246,7 +248,7 @@ Routes group_routes() {
             .answers<GroupList>(),
         Route("DELETE /v1/overlays/{overlay}/groups/{group}", "retireGroup", Access::admin,
               handle_retire_group)
-            .about("Retire a group, and discard its jobs", "409: it has workers.")
+            .about("Retire a group, and discard its jobs", "409: it has workers, or may have some.")
             .key("topic", "Only the group of this name with this topic.")
             .answers<GroupList>(),
     };

@@ -75,7 +75,7 @@ struct DismissCommand : OverlayCommand {
 
 struct GroupRetirement {
     json::array groups{};   ///< The groups to retire, as the API lists them.
-    json::array skipped{};  ///< A sentence for each group that still has workers.
+    json::array skipped{};  ///< A sentence for each group that may still have workers.
     Texts other_names{};    ///< The names that are left for hosts and services.
     bool has_any_group = false;
 };
@@ -98,6 +98,25 @@ void add_once(json::array& items, const json::value& item) {
     if (std::ranges::count(items, item) == 0) items.push_back(item);
 }
 
+/// Why this group of the API's list cannot be retired, if it cannot.
+std::optional<Failure> obstacle_to_retiring(const json::value& group) {
+    const std::string subject =
+        fmt::format("the group {} ({})", text_at(group, "name"), text_at(group, "topic"));
+    if (number_at(group, "workers") > 0) {
+        return fail(ExitCode::failed, subject + " still has workers",
+                    "stop them first; 'grapevine groups NAME' shows their hosts")
+            .error();
+    }
+    const json::array& absent = items_at(group, "absent_hosts");
+    if (absent.empty()) return std::nullopt;
+    return fail(ExitCode::failed,
+                fmt::format("{} may still have workers on {}, whose daemon is away", subject,
+                            first_of(absent)),
+                "wait for that host; if it is gone for good, run: grapevine retire --host " +
+                    safe_text(text_of(absent.front())))
+        .error();
+}
+
 /// Decides which groups the names and patterns mean, and changes nothing. Fails if a name fits only
 /// groups with workers, or both a group and a host or service that can be retired.
 Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& names,
@@ -109,19 +128,18 @@ Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& name
     GroupRetirement plan{.has_any_group = !items_at(*listed, "groups").empty()};
     for (const std::string& name : names) {
         bool has_idle_group = false;
-        std::string obstacle;
+        std::optional<Failure> obstacle;
         for (const json::value& group : items_at(*listed, "groups")) {
             if (!control::fits_pattern(text_at(group, "name"), name)) continue;
-            if (number_at(group, "workers") == 0) {
+            if (auto found = obstacle_to_retiring(group)) {
+                add_once(plan.skipped, json::value(found->message));
+                obstacle = std::move(found);
+            } else {
                 has_idle_group = true;
                 add_once(plan.groups, group);
-            } else {
-                obstacle = fmt::format("the group {} ({}) still has workers",
-                                       text_at(group, "name"), text_at(group, "topic"));
-                add_once(plan.skipped, json::value(obstacle));
             }
         }
-        const bool fits = has_idle_group || !obstacle.empty();
+        const bool fits = has_idle_group || obstacle.has_value();
         if (kinds == RetiredKinds::all &&
             (!fits || GV_TRY(can_retire_host_or_service(remote, name)))) {
             if (has_idle_group) {
@@ -133,9 +151,8 @@ Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& name
         } else if (!fits) {
             return fail(ExitCode::not_found, fmt::format("no group fits '{}'", name),
                         "see: grapevine groups");
-        } else if (!has_idle_group) {
-            return fail(ExitCode::failed, obstacle,
-                        "stop them first; 'grapevine groups NAME' shows their hosts");
+        } else if (obstacle && !has_idle_group) {
+            return std::unexpected(*obstacle);
         }
     }
     return plan;

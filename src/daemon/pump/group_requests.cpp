@@ -77,13 +77,20 @@ Outcome<std::vector<control::GroupView>> GroupRequests::retire_groups(
     std::vector<wire::GroupId> ids;
     std::vector<control::GroupView> views;
     for (const auto& [id, entry] : node.groups().all()) {
-        control::GroupView view = overlay::view_of_group(node, now, entry);
+        control::GroupView view = overlay::view_of_group(node, now, id);
         if (view.name != name || topic.value_or(view.topic) != view.topic) continue;
         if (!view.hosts.empty()) {
             return refuse(
                 Refusal::Code::conflict,
                 fmt::format("the group '{}' has a worker on {}", name, view.hosts.front().name),
                 "stop its workers first", "group");
+        }
+        if (!view.absent_hosts.empty()) {
+            return refuse(Refusal::Code::conflict,
+                          fmt::format("the group '{}' may still have a worker on {}, whose daemon "
+                                      "is away",
+                                      name, view.absent_hosts.front()),
+                          "wait for that host, or retire it if it is gone for good", "group");
         }
         ids.push_back(id);
         views.push_back(std::move(view));

@@ -68,10 +68,11 @@ void Group::put_worker(Instant now, WorkerId worker, Workers::Options options,
 }
 
 void Group::remove_worker(Instant now, WorkerId worker, Departure departure) {
+    if (departure == Departure::dismissed) claims_until_ = now + kClaimTime;
     for (const EventKey& job : workers_.remove(worker)) {
         if (departure == Departure::lost) fail(now, job);
         if (departure == Departure::closed) file(now, job);
-        if (departure == Departure::dismissed) workers_.await_claim(now, job, now + kClaimTime);
+        if (departure == Departure::dismissed) workers_.await_claim(now, job, claims_until_);
     }
     has_news_ = true;
 }

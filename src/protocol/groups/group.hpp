@@ -117,6 +117,10 @@ public:
     [[nodiscard]] const GroupHosts& hosts() const { return hosts_; }
     [[nodiscard]] const Workers& workers() const { return workers_; }
     [[nodiscard]] bool takes_jobs(Instant now) const { return now >= settled_at_ && !is_leaving_; }
+    /// Workers that have lost this daemon may still run, and return.
+    [[nodiscard]] bool awaits_workers(Instant now) const {
+        return !takes_jobs(now) || now < claims_until_;
+    }
     /// The host that acts for owners that are gone; nobody if no host has slots.
     [[nodiscard]] MemberId heir(Instant now) const;
     [[nodiscard]] Status status(Instant now) const;
@@ -199,6 +203,7 @@ private:
     std::map<MemberId, std::map<wire::StreamId, std::vector<std::uint64_t>>> unsent_;
     Instant next_note_{};
     Instant next_round_;
+    Instant claims_until_ = Instant::min();  ///< For the workers that the daemon has dismissed.
     Instant trimmed_at_ = Instant::min();
     bool has_news_ = false;  ///< `settle` may have work.
     bool is_leaving_ = false;

@@ -38,13 +38,21 @@ std::uint32_t pop_number(std::string_view& text) {
     return parse_number<std::uint32_t>(word, 16).value_or(0);
 }
 
-GroupHosts::Presence presence_in(const std::string* value, wire::GroupId id) {
+/// Returns nothing if the member's record does not name the group.
+std::optional<GroupHosts::Presence> presence_in(const Records& records, MemberId member,
+                                                wire::GroupId id) {
+    const std::string* const value = records.value(member, kGroupsKey);
     for (std::string_view text = value != nullptr ? std::string_view(*value) : ""; !text.empty();) {
         const wire::GroupId group(pop_number(text));
         const GroupHosts::Presence presence{pop_number(text), pop_number(text)};
         if (group == id) return presence;
     }
-    return {};
+    return std::nullopt;
+}
+
+void read_presence(const Records& records, MemberId member, wire::GroupId id, Group& group) {
+    group.hosts().set_presence(member,
+                               presence_in(records, member, id).value_or(GroupHosts::Presence{}));
 }
 
 }  // namespace
@@ -76,8 +84,7 @@ void Groups::read_definitions(Instant now) {
             now, id, Group::Definition{entry.value.substr(0, blank), entry.value.substr(blank + 1)},
             context_, settled_at_, random_.next(), outbox_);
         for (const auto& [member, record] : records_.all())
-            known.group->hosts().set_presence(member,
-                                              presence_in(records_.value(member, kGroupsKey), id));
+            read_presence(records_, member, id, *known.group);
         if (is_leaving_) known.group->hand_over(now);
     }
     // A group with workers here stays after a wipe of the map, and `advance` defines it again.
@@ -195,9 +202,14 @@ void Groups::write_presence(Instant now) {
     std::string text;
     for (const auto& [id, entry] : groups_) {
         const Workers& workers = entry.group->workers();
-        if (workers.count() == 0 || !entry.group->takes_jobs(now)) continue;
-        const std::string item =
-            fmt::format("{:x} {:x} {:x} ", id.value(), workers.count(), workers.slots());
+        const bool takes_jobs = entry.group->takes_jobs(now);
+        // Workers outlast a restart of their daemon, so its record keeps the group meanwhile.
+        const bool awaits_workers = entry.group->awaits_workers(now) &&
+                                    presence_in(records_, context_.membership.self(), id);
+        if (workers.count() == 0 && !awaits_workers) continue;
+        const std::string item = takes_jobs ? fmt::format("{:x} {:x} {:x} ", id.value(),
+                                                          workers.count(), workers.slots())
+                                            : fmt::format("{:x} 0 0 ", id.value());
         if (text.size() + item.size() <= kRecordValueBytesMax) text += item;
     }
     // Room is reserved for the daemon's keys, and erasing a missing key does nothing.
@@ -209,9 +221,15 @@ void Groups::write_presence(Instant now) {
 }
 
 void Groups::follow_record(MemberId member) {
-    for (auto& [id, entry] : groups_)
-        entry.group->hosts().set_presence(member,
-                                          presence_in(records_.value(member, kGroupsKey), id));
+    for (auto& [id, entry] : groups_) read_presence(records_, member, id, *entry.group);
+}
+
+std::vector<MemberId> Groups::hosts_with_workers(wire::GroupId id) const {
+    std::vector<MemberId> hosts;
+    for (const auto& [member, record] : records_.all()) {
+        if (presence_in(records_, member, id)) hosts.push_back(member);
+    }
+    return hosts;
 }
 
 // -- The machine --

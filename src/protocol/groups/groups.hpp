@@ -22,9 +22,10 @@ namespace grapevine::protocol {
 ///     .grapevine/g/ID      "NAME PATTERN"; its version is the time of the first worker
 ///     .grapevine/g/ID!     the group has still had workers an hour later
 ///
-/// A member's record has `ID WORKERS SLOTS` for each group with workers there. An overlay without
-/// groups has neither, and no timer. A machine (protocol/machine.hpp), whose owner ends each input
-/// with `settle`, and drains the map, the records and the packer.
+/// A member's record has `ID WORKERS SLOTS` for each group with workers there, and `ID 0 0` from
+/// the daemon's stop until it takes jobs again. An overlay without groups has neither, and no
+/// timer. A machine (protocol/machine.hpp), whose owner ends each input with `settle`, and drains
+/// the map, the records and the packer.
 class Groups {
 public:
     using Action = std::variant<Assignment>;
@@ -75,6 +76,8 @@ public:
     [[nodiscard]] Instant deadline() const;
 
     [[nodiscard]] const std::map<wire::GroupId, Entry>& all() const { return groups_; }
+    /// The members whose records name the group, also those that are dead or have left.
+    [[nodiscard]] std::vector<MemberId> hosts_with_workers(wire::GroupId id) const;
     /// Why a group with this pattern can miss jobs.
     [[nodiscard]] std::optional<Refusal> find_obstacle(std::string_view pattern) const;
     void check_invariants() const;

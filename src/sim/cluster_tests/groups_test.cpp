@@ -253,6 +253,37 @@ TEST_F(WorkerGroups, a_group_outlasts_a_restart_of_all_daemons_until_it_is_retir
     EXPECT_TRUE(world.overlay(2).node().groups().all().empty());
 }
 
+TEST_F(WorkerGroups, a_host_with_workers_is_named_throughout_a_restart_of_its_daemon) {
+    const std::size_t worker = groups.hire(1, {});
+    world.run_for(2s);
+    const auto is_unnamed = [&](HostIndex host) {
+        return view(host).hosts.empty() && view(host).absent_hosts.empty();
+    };
+    groups.stop(1);
+    EXPECT_FALSE(world.run_until([&] { return is_unnamed(0); }, 1min));
+    EXPECT_EQ(view(0).absent_hosts.size(), 1U);
+    world.start(1);
+    world.run_for(1ms);
+    EXPECT_FALSE(world.run_until([&] { return is_unnamed(0) || is_unnamed(1); }, 10s));
+    EXPECT_EQ(view(0).absent_hosts, Texts{});
+    groups.close(worker);
+    EXPECT_TRUE(world.run_until([&] { return is_unnamed(0); }, 2s));
+}
+
+TEST_F(WorkerGroups, a_dead_host_is_named_until_it_returns_without_its_workers) {
+    groups.hire(1, {});
+    world.run_for(2s);
+    groups.crash(1, Crash::power);
+    world.run_for(10min);
+    EXPECT_EQ(view(0).workers, 0U);
+    EXPECT_EQ(view(0).absent_hosts.size(), 1U);
+    world.start(1);
+    EXPECT_TRUE(world.run_until([&] { return view(0).absent_hosts.empty(); }, 30s));
+    world.run_for(10s);
+    EXPECT_EQ(view(0).workers, 0U);
+    EXPECT_EQ(view(0).absent_hosts, Texts{});
+}
+
 TEST_F(WorkerGroups, a_new_group_is_refused_if_it_would_miss_or_repeat_jobs) {
     EXPECT_NE(put("a", "metrics.cpu").find("subscriber_topics"), std::string::npos);
     EXPECT_EQ(put("a", "order.*"), "");

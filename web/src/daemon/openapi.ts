@@ -1080,6 +1080,7 @@ export interface components {
             workers: number;
             slots: number;
             hosts: components["schemas"]["GroupHost"][];
+            absent_hosts: string[];
             waiting: number;
             running: number;
             oldest_age_ms?: number;
