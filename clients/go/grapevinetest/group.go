@@ -44,8 +44,13 @@ func Start(t T, size int) *Group {
 		flags = append(flags, "--seed="+g.add(index, flags))
 	}
 	for at := range g.States {
-		_, err = grapevine.Request[any](context.Background(), g.Client(at), "GET", "/v1/ready", nil)
+		client := g.Client(at)
+		_, err = grapevine.Request[any](context.Background(), client, "GET", "/v1/ready", nil)
 		g.check(err)
+		// A daemon serves followed keys only once it has caught up.
+		_, err = client.Follow(context.Background(), "")
+		g.check(err)
+		client.Close()
 	}
 	return g
 }

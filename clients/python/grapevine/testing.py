@@ -35,7 +35,7 @@ class Group:
             for index in range(size):
                 with self.client(index) as client:
                     client.request("GET", "/v1/ready")
-                    client.follow("flags/")  # Until this returns, a provider gives its defaults.
+                    client.follow("")  # A daemon serves followed keys only once it has caught up.
             self._cleanup = self._cleanup.pop_all()
 
     def client(self, index: int = 0) -> Client:

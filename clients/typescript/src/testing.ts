@@ -31,7 +31,12 @@ export class Group extends Closable {
     const flags = [`--key=1:${randomBytes(32).toString("base64url")}`, `--wait-for=${size}`];
     try {
       for (let at = 0; at < size; at++) flags.push(`--seed=${await group.#add(`d${at}`, flags)}`);
-      for (let at = 0; at < size; at++) await group.client(at).request("GET", "/v1/ready");
+      for (let at = 0; at < size; at++) {
+        const client = group.client(at);
+        await client.request("GET", "/v1/ready");
+        await client.follow(""); // A daemon serves followed keys only once it has caught up.
+        await client.close();
+      }
       return group;
     } catch (error) {
       await group.close();

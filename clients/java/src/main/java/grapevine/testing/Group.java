@@ -32,7 +32,12 @@ public final class Group implements AutoCloseable {
     flags.add("--key=1:" + Base64.getUrlEncoder().withoutPadding().encodeToString(key));
     try {
       for (int index = 0; index < size; index++) flags.add("--seed=" + start(state(index), flags));
-      for (int index = 0; index < size; index++) client(index).request("GET", "/v1/ready", null);
+      for (int index = 0; index < size; index++) {
+        try (Client client = client(index)) {
+          client.request("GET", "/v1/ready", null);
+          client.follow(""); // A daemon serves followed keys only once it has caught up.
+        }
+      }
     } catch (IOException | InterruptedException | RuntimeException failure) {
       close();
       throw failure;
