@@ -10,6 +10,7 @@ AGE=$2 OUT=$3
 CLONE=$(mktemp -d)
 trap 'rm -rf "$CLONE"' EXIT
 export npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
+export npm_config_allow_git=all # By default, npm 12 refuses git URLs.
 
 # guide_block TAG N: the Nth block of code with this tag.
 guide_block() {

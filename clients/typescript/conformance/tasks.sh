@@ -57,7 +57,7 @@ install_from_git() {
     mkdir "$OUT/from_git"
     cd "$OUT/from_git" || exit
     echo '{"type": "module"}' >package.json
-    npm_config_prefer_offline=true npm install "git+file://$OUTSIDE/clone"
+    npm_config_prefer_offline=true npm_config_allow_git=all npm install "git+file://$OUTSIDE/clone"
     compile_examples
     program readme-typescript node "$PWD/hello.js"
     program own-test node "$PWD/library_test.js"
