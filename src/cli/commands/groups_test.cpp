@@ -66,6 +66,24 @@ TEST_F(GroupCommands, one_name_that_cannot_be_retired_changes_nothing) {
     EXPECT_FALSE(has_deleted());
 }
 
+TEST_F(GroupCommands, a_name_with_several_topics_needs_one_of_them) {
+    daemon_.on("GET /v1/overlays/demo/groups", 200,
+               fmt::format(R"({{"groups":[{},{{"name":"mailers","topic":"other"}}]}})", kIdle));
+    EXPECT_TRUE(command({"retire", "mailers"}).err.contains("say which with --topic"));
+    EXPECT_EQ(command({"retire", "mailers", "--topic", "order"}).code, 4);
+    EXPECT_FALSE(has_deleted());
+    EXPECT_EQ(command({"retire", "mailers", "--topic", "order.*"}).out,
+              "retired the group mailers (order.*), and discarded 150 jobs\n");
+}
+
+TEST_F(GroupCommands, a_host_that_is_away_is_shown_and_keeps_its_group) {
+    daemon_.on("GET /v1/overlays/demo/groups", 200,
+               R"({"groups":[{"name":"mailers","topic":"order.*","absent_hosts":["web-2"]}]})");
+    EXPECT_TRUE(command({"groups", "mailers"}).out.ends_with("and are away: web-2\n"));
+    EXPECT_TRUE(command({"retire", "mailers"}).err.contains("grapevine retire --host web-2"));
+    EXPECT_FALSE(has_deleted());
+}
+
 TEST_F(GroupCommands, a_name_of_a_group_and_a_service_needs_a_flag) {
     daemon_.on(kRetirements, 200, R"({"hosts":[],"services":["mailers"],"skipped":[]})");
     EXPECT_TRUE(command({"retire", "mailers"}).err.contains("say which with --group"));

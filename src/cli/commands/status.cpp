@@ -104,7 +104,7 @@ std::optional<Failure> obstacle_to_retiring(const json::value& group) {
         fmt::format("the group {} ({})", text_at(group, "name"), text_at(group, "topic"));
     if (number_at(group, "workers") > 0) {
         return fail(ExitCode::failed, subject + " still has workers",
-                    "stop them first; 'grapevine groups NAME' shows their hosts")
+                    "stop them first; for their hosts, see: grapevine groups " + name_of(group))
             .error();
     }
     const json::array& absent = items_at(group, "absent_hosts");
@@ -112,15 +112,17 @@ std::optional<Failure> obstacle_to_retiring(const json::value& group) {
     return fail(ExitCode::failed,
                 fmt::format("{} may still have workers on {}, whose daemon is away", subject,
                             first_of(absent)),
-                "wait for that host; if it is gone for good, run: grapevine retire --host " +
+                "stop its workers, or they define the group again and repeat recent jobs; "
+                "then start its daemon, or run: grapevine retire --host " +
                     safe_text(text_of(absent.front())))
         .error();
 }
 
 /// Decides which groups the names and patterns mean, and changes nothing. Fails if a name fits only
-/// groups with workers, or both a group and a host or service that can be retired.
+/// groups with workers, or both a group and a host or service that can be retired. An empty `topic`
+/// stands for any.
 Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& names,
-                                               RetiredKinds kinds) {
+                                               const std::string& topic, RetiredKinds kinds) {
     const auto listed = remote.get("/groups");
     if (!listed && kinds == RetiredKinds::only_groups) return std::unexpected(listed.error());
     // A token may allow retiring hosts, and not this list.
@@ -129,8 +131,11 @@ Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& name
     for (const std::string& name : names) {
         bool has_idle_group = false;
         std::optional<Failure> obstacle;
+        json::array topics;
         for (const json::value& group : items_at(*listed, "groups")) {
             if (!control::fits_pattern(text_at(group, "name"), name)) continue;
+            if (!topic.empty() && text_at(group, "topic") != topic) continue;
+            topics.emplace_back(text_at(group, "topic"));
             if (auto found = obstacle_to_retiring(group)) {
                 add_once(plan.skipped, json::value(found->message));
                 obstacle = std::move(found);
@@ -149,8 +154,15 @@ Attempt<GroupRetirement> plan_group_retirement(Remote& remote, const Texts& name
             }
             plan.other_names.push_back(name);
         } else if (!fits) {
-            return fail(ExitCode::not_found, fmt::format("no group fits '{}'", name),
+            return fail(ExitCode::not_found,
+                        fmt::format("no group fits '{}'{}", name,
+                                    topic.empty() ? "" : " with the topic " + topic),
                         "see: grapevine groups");
+        } else if (topics.size() > 1 && !name.contains('*')) {
+            // Removing a misspelt topic must not discard the jobs of the right one.
+            return fail(ExitCode::failed,
+                        fmt::format("the group {} has several topics: {}", name, first_of(topics)),
+                        "say which with --topic");
         } else if (obstacle && !has_idle_group) {
             return std::unexpected(*obstacle);
         }
@@ -178,6 +190,8 @@ struct RetireCommand : OverlayCommand {
     Flag is_service{this, "--service", "They are services."};
     Flag is_group{this, "--group", "They are groups of workers.", Excludes{"--host"},
                   Excludes{"--service"}};
+    TextOption topic{this,       "--topic TOPIC",    "Only the groups with this topic.",
+                     NotEmpty{}, Excludes{"--host"}, Excludes{"--service"}};
     Flag is_dry_run{this, "--dry-run", "Only say what would be retired."};
     Flag is_self{this,
                  "--self",
@@ -226,8 +240,10 @@ private:
     /// The answer of the route for hosts and services, with the field "groups" added.
     Attempt<json::value> retire_named() {
         GroupRetirement plan{.other_names = *names};
-        const auto kinds = *is_group ? RetiredKinds::only_groups : RetiredKinds::all;
-        if (!*is_host && !*is_service) plan = GV_TRY(plan_group_retirement(remote, *names, kinds));
+        const auto kinds =
+            *is_group || !topic->empty() ? RetiredKinds::only_groups : RetiredKinds::all;
+        if (!*is_host && !*is_service)
+            plan = GV_TRY(plan_group_retirement(remote, *names, *topic, kinds));
         json::object done{{"hosts", json::array()}, {"services", json::array()}};
         if (const Texts& others = plan.other_names; !others.empty()) {
             json::object body{{"names", json::array(others.begin(), others.end())},
@@ -434,6 +450,7 @@ The exit code is 0 if all is well, and 6 if there are problems.)");
   grapevine retire --host 'auto-*' --dry-run       those that still run are skipped
   grapevine retire --service old-shop
   grapevine retire --group mailers                 also discards its unfinished jobs
+  grapevine retire mailers --topic order.craeted   only the group with this topic
 
 No host expects or lists them any more, until they return.)");
     commands.add<DismissCommand>("dismiss", "Remove a problem that has ended for good.",

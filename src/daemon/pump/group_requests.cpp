@@ -90,7 +90,8 @@ Outcome<std::vector<control::GroupView>> GroupRequests::retire_groups(
                           fmt::format("the group '{}' may still have a worker on {}, whose daemon "
                                       "is away",
                                       name, view.absent_hosts.front()),
-                          "wait for that host, or retire it if it is gone for good", "group");
+                          "stop its workers, and then start its daemon or retire that host",
+                          "group");
         }
         ids.push_back(id);
         views.push_back(std::move(view));
