@@ -8,13 +8,11 @@ CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan
 # The steps of `./dev test release`. Each begins when those before it in its lane have ended, and a
 # step of the first lane also waits for those of other lanes that stand before it. So each build
 # stands before its tests, and `install` before the steps that link build/release again.
-RELEASE_STEPS=(layers format workflows build unit web system scenarios released upgrades site
-    calls consul-clients grpc-clients frameworks benchmarks libraries mono sanitizers fuzz asan
-    lint mutations setup provisioning platforms install other-builds unit-gcc tsan arm
-    bare-builds bare deploys containers pipeline pipeline-hosts endurance kubernetes alerts
-    seeds determinism year asan-simulated year-admission)
-# A release leaves these out: `libraries` contains the first two, and `seeds` the others.
-CONTAINED_STEPS=(clients lint-libraries simulated heavy)
+# A step of `.ci/run` is repeated only if it then tests the packaged program, or has new seeds.
+RELEASE_STEPS=(build web system scenarios released upgrades site calls consul-clients grpc-clients
+    frameworks benchmarks libraries mono setup provisioning platforms install other-builds unit-gcc
+    tsan arm bare-builds bare deploys containers pipeline pipeline-hosts endurance kubernetes alerts
+    asan-simulated seeds determinism year year-admission)
 # These mostly wait for hosts and other products. They begin after the system tests, which fill the
 # processors by themselves, and after `site`, after which build/release/grapevine is linked again.
 SIDE_LANES['calls']='setup provisioning platforms install deploys containers pipeline'
@@ -203,7 +201,7 @@ step_simulated() {
 
 # The same under the sanitizers, with a twelfth of the seeds.
 step_asan-simulated() {
-    build asan
+    build asan test_sim test_allocations
     skip_if_same_tests build/asan simulated
     GRAPEVINE_FEWER_SEEDS=1 ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 \
         run_ctest --test-dir build/asan -j "$JOBS" -L simulated
@@ -364,19 +362,15 @@ step_clients() {
     fi
 }
 
-# All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
+# All ten, with installs from git and oldest compilers. C# runs on .NET there.
 step_libraries() {
     export GRAPEVINE_CLIENTS=all
-    check_other_go_sources
-    test_libraries
+    test_libraries --no-lint
     AS_ROOT=1 run_pytest tests/libraries
 }
 step_lint-libraries() {
     GRAPEVINE_CLIENTS=all test_libraries --only-lint
-    check_other_go_sources
-}
-# Without go vet, which would download and compile the clients of NATS and etcd.
-check_other_go_sources() {
+    # Without go vet, which would download and compile the clients of NATS and etcd.
     if gofmt -d bench tests/frameworks 2>&1 | grep .; then exit 1; fi
 }
 step_mono() { test_libraries --no-lint csharp; }
@@ -676,7 +670,9 @@ test_release() {
 }
 
 check_steps() {
-    local step known="${RELEASE_STEPS[*]} ${CONTAINED_STEPS[*]}"
+    local step known
+    known=$(printf '%s\n' "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}" "${RELEASE_STEPS[@]}" |
+        sort -u | xargs)
     for step in "$@"; do
         [[ " $known " == *" $step "* ]] ||
             usage_error "no test step '$step'; give only checks, release first, or some of: $known"

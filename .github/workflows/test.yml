@@ -35,8 +35,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - if: ${{ !inputs.release }}
-        run: .ci/run
+      - run: .ci/run
       - if: inputs.release
         uses: actions/setup-go@v7
         with:
