@@ -15,10 +15,9 @@ RELEASE_STEPS=(build web system scenarios released upgrades site calls consul-cl
     asan-simulated seeds determinism year year-admission)
 # These mostly wait for hosts and other products. They begin after the system tests, which fill the
 # processors by themselves, and after `site`, after which build/release/grapevine is linked again.
-SIDE_LANES['calls']='setup provisioning platforms install deploys containers pipeline'
-SIDE_LANES['calls']+=' pipeline-hosts endurance kubernetes'
-# It only waits, and begins after the steps of the first lane that judge times.
-SIDE_LANES['benchmarks']=alerts
+SIDE_LANES['calls']='setup provisioning platforms install containers endurance kubernetes'
+# These wait too, and begin after the steps of the first lane that judge times.
+SIDE_LANES['grpc-clients']='deploys pipeline pipeline-hosts alerts'
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' sanitizers lint released other-builds bare-builds'
