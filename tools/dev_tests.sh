@@ -665,6 +665,8 @@ test_release() {
         return
     fi
     SKIP_UNCHANGED=1
+    # Releases are made on Debian 12. The bare Debian 13 shows what packages.txt lacks for both.
+    export GRAPEVINE_DEBIAN=${GRAPEVINE_DEBIAN:-13}
     run_steps "${RELEASE_STEPS[@]}"
 }
 
