@@ -106,8 +106,8 @@ public:
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
     /// The topics of all readers, each pattern once, in order.
     [[nodiscard]] std::vector<std::string> wanted() const;
-    [[nodiscard]] std::shared_ptr<void> declare_adapter() override { return adapters_; }
-    [[nodiscard]] bool has_adapter() const { return adapters_.use_count() > 1; }
+    [[nodiscard]] std::shared_ptr<void> declare_dependent() override { return dependents_; }
+    [[nodiscard]] bool has_dependent() const { return dependents_.use_count() > 1; }
     [[nodiscard]] std::shared_ptr<void> declare_too_large(const std::string& prefix) override;
     /// With one entry for each reader.
     [[nodiscard]] const std::multiset<std::string>& too_large_prefixes() const {
@@ -181,7 +181,7 @@ private:
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;
     int waking_depth_ = 0;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();
-    std::shared_ptr<void> adapters_ = std::make_shared<char>();  ///< Each adapter holds a copy.
+    std::shared_ptr<void> dependents_ = std::make_shared<char>();  ///< Each one holds a copy.
     std::shared_ptr<std::multiset<std::string>> too_large_ =
         std::make_shared<std::multiset<std::string>>();
 };

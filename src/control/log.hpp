@@ -191,8 +191,9 @@ public:
         (void)topics;
         return nullptr;
     }
-    /// Declares that a reader is the adapter of a web framework, until the handle is destroyed.
-    [[nodiscard]] virtual std::shared_ptr<void> declare_adapter() { return nullptr; }
+    /// Declares a program whose host is expected back if the daemon stops: a worker, or the adapter
+    /// of a web framework. It counts until the handle is destroyed.
+    [[nodiscard]] virtual std::shared_ptr<void> declare_dependent() { return nullptr; }
     /// Declares that a reader gets no changes of the keys that it follows, because they are too
     /// many, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> declare_too_large(const std::string& /*prefix*/) {

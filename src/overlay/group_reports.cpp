@@ -7,6 +7,7 @@
 
 #include "control/clients.hpp"
 #include "control/members.hpp"
+#include "overlay/admission/entries.hpp"
 
 namespace grapevine::overlay {
 namespace {
@@ -16,14 +17,15 @@ std::string job_id_text(const protocol::EventKey& job) {
         {control::id_text(job.stream.publisher), job.stream.epoch.value(), job.sequence.value()});
 }
 
-}  // namespace
-
-control::GroupView view_of_group(const protocol::Node& node, Instant now, wire::GroupId id) {
+/// `unmet_hosts` count as absent from every group, because only their records say otherwise.
+control::GroupView view_of(const protocol::Node& node, Instant now, wire::GroupId id,
+                           const std::vector<std::string>& unmet_hosts) {
     const protocol::Groups::Entry& entry = node.groups().all().at(id);
     const protocol::Group& group = *entry.group;
     const protocol::Group::Status status = group.status(now);
     control::GroupView view{.name = group.definition().name,
                             .topic = group.definition().pattern,
+                            .absent_hosts = unmet_hosts,
                             .waiting = status.waiting,
                             .running = status.running,
                             .failing = status.failing,
@@ -60,10 +62,18 @@ control::GroupView view_of_group(const protocol::Node& node, Instant now, wire::
     return view;
 }
 
+}  // namespace
+
+control::GroupView view_of_group(const protocol::Node& node, Instant now, wire::GroupId id) {
+    return view_of(node, now, id, names_of_unmet_hosts(node, now));
+}
+
 std::vector<control::GroupView> group_views(const protocol::Node& node, Instant now) {
+    if (node.groups().all().empty()) return {};
+    const std::vector<std::string> unmet_hosts = names_of_unmet_hosts(node, now);
     std::vector<control::GroupView> views;
     for (const auto& [id, entry] : node.groups().all())
-        views.push_back(view_of_group(node, now, id));
+        views.push_back(view_of(node, now, id, unmet_hosts));
     std::ranges::sort(views, {}, [](const auto& view) { return std::tie(view.name, view.topic); });
     return views;
 }

@@ -74,10 +74,10 @@ std::string_view silence_of(const HostView& host) {
     if (host.is_expected_back && !host.bulletin.windows.empty())
         return "it was stopped for a maintenance, whose announced end has passed";
     if (host.is_expected_back) {
-        return host.is_off ? "its machine was shut down, and had services, readers or adapters in "
-                             "its last day"
-                           : "its daemon was stopped, and had services, readers or adapters in its "
-                             "last day";
+        return host.is_off ? "its machine was shut down, and had services, readers, workers or "
+                             "adapters in its last day"
+                           : "its daemon was stopped, and had services, readers, workers or "
+                             "adapters in its last day";
     }
     if (std::ranges::any_of(host.instances, &InstanceView::is_port_open)) {
         return host.presence == service::Presence::stopped

@@ -1,6 +1,7 @@
 """Groups of workers with several real daemons. The conformance suite has the libraries."""
 
 import re
+import signal
 import subprocess
 import sys
 from typing import Any
@@ -69,12 +70,18 @@ def test_a_backlog_outlasts_a_flood_and_a_restart_of_every_daemon() -> None:
         assert sorted(re.findall(r"order-\d+", processes.log("worker"))) == sorted(jobs)
 
 
-def test_a_group_is_not_retired_while_the_daemon_of_its_workers_is_away() -> None:
+@pytest.mark.parametrize(("ending", "restarts"),
+                         [(signal.SIGTERM, False), (signal.SIGTERM, True), (signal.SIGKILL, True)],
+                         ids=["stop", "stop-and-restart", "crash-and-restart"])
+def test_a_group_is_not_retired_while_the_daemon_of_its_workers_is_away(
+        ending: signal.Signals, restarts: bool) -> None:
     with Overlay() as overlay, Processes() as processes:
         here, there = overlay.add("a"), overlay.add("b")
         processes.callback(start_worker(processes, there).kill)
         becomes(lambda: group(here).get("workers"), 1)
-        there.stop()
+        there.stop(ending)
+        if restarts:
+            here.restart()
         becomes(lambda: group(here)["absent_hosts"], ["b"])
         assert here.ask_overlay("DELETE", "/groups/mailers").status == 409
 

@@ -96,7 +96,7 @@ void add_fields(AnswerFields& to, const control::GroupView& group) {
     to.add("slots", group.slots);
     to.add("hosts", group.hosts, {"The living hosts with workers."});
     to.add("absent_hosts", group.absent_hosts,
-           {"The names of hosts that had workers, and whose daemon is away."});
+           {"The names of hosts that may have workers, and whose daemon is away."});
     to.add("waiting", group.waiting, {"Also jobs that rest after a failure."});
     to.add("running", group.running, {"Also jobs that a host has queued for its workers."});
     to.add_optional("oldest_age_ms", group.oldest_age_ms,
@@ -121,8 +121,11 @@ namespace {
 /// A worker. Its slots limit the jobs that wait here for the client to read.
 class WorkerPart final : public SessionPart {
 public:
-    WorkerPart(control::Control& control, std::string overlay, std::string name)
-        : control_(control), overlay_(std::move(overlay)), name_(std::move(name)) {}
+    WorkerPart(control::Control& control, const Session& session, std::string name)
+        : control_(control),
+          overlay_(session.overlay()),
+          name_(std::move(name)),
+          dependent_(session.log()->declare_dependent()) {}
     ~WorkerPart() override { end(control::WorkerEnd::dismissed); }
     WorkerPart(const WorkerPart&) = delete;
     WorkerPart& operator=(const WorkerPart&) = delete;
@@ -158,6 +161,7 @@ private:
     std::uint64_t number_ = control_.next_worker();
     std::string overlay_;
     std::string name_;
+    std::shared_ptr<void> dependent_;
     std::deque<control::Job> jobs_;
     bool has_ended_ = false;
 };
@@ -171,7 +175,7 @@ Outcome<void> put_worker(Service& service, const CallPointer& call) {
     auto part = std::dynamic_pointer_cast<WorkerPart>(session->part(name));
     const bool is_new = !part;
     if (is_new) {
-        part = std::make_shared<WorkerPart>(service.control(), session->overlay(), name);
+        part = std::make_shared<WorkerPart>(service.control(), *session, name);
         session->put(name, part);
     }
     const auto take = [weak = std::weak_ptr(session),

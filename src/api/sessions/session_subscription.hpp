@@ -28,8 +28,8 @@ public:
     void send_batches() { wants_batches_ = true; }
     /// For a client that has shown that it reads. One that never reads keeps the small window.
     void widen_window() { window_bytes_ = kBatchWindowBytes; }
-    /// The log then has an adapter for as long as this subscription exists.
-    void declare_adapter(control::Log& log) { adapter_ = log.declare_adapter(); }
+    /// The log then has a dependent for as long as this subscription exists.
+    void declare_adapter(control::Log& log) { adapter_ = log.declare_dependent(); }
     /// See client::LogReader.
     void account(control::ClientProgram program, const control::Backlog* earlier) {
         reader_.account(std::move(program), earlier);

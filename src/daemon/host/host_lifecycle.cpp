@@ -652,7 +652,8 @@ void Host::announce_restart(service::Ending ending) {
     for (const auto& [name, entry] : overlays_) {
         if (!entry.services) continue;
         // The users of an adapter's web server hear nobody else until this daemon returns.
-        if (entry.log->has_adapter()) entry.services->note_recent_use();
+        // A worker may still run, so its group must not be retired meanwhile.
+        if (entry.log->has_dependent()) entry.services->note_recent_use();
         entry.services->announce_restart(ending);
     }
 }

@@ -77,8 +77,9 @@ Outcome<std::vector<control::GroupView>> GroupRequests::retire_groups(
     std::vector<wire::GroupId> ids;
     std::vector<control::GroupView> views;
     for (const auto& [id, entry] : node.groups().all()) {
+        const protocol::Group::Definition& group = entry.group->definition();
+        if (group.name != name || topic.value_or(group.pattern) != group.pattern) continue;
         control::GroupView view = overlay::view_of_group(node, now, id);
-        if (view.name != name || topic.value_or(view.topic) != view.topic) continue;
         if (!view.hosts.empty()) {
             return refuse(
                 Refusal::Code::conflict,

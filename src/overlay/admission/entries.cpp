@@ -35,6 +35,22 @@ std::set<MemberId> hosts_in_map(const protocol::Node& node, Instant now) {
     }
 }
 
+std::vector<std::string> names_of_unmet_hosts(const protocol::Node& node, Instant now) {
+    std::vector<std::string> names;
+    for (const MemberId host : hosts_in_map(node, now)) {
+        const auto find = [&](service::EntryKind kind) {
+            return node.state().find(node.moment(now), service::key_of({host, kind}));
+        };
+        if (node.membership().find(host) != nullptr || find(service::EntryKind::retirement))
+            continue;
+        const auto entry = find(service::EntryKind::host);
+        if (!entry) continue;
+        auto description = service::decode_host(crypto::unverified_content(as_bytes(entry->value)));
+        if (description) names.push_back(std::move(description->name));
+    }
+    return names;
+}
+
 std::vector<MemberId> hosts_of_keys(const std::vector<std::string>& keys) {
     static const std::size_t prefix_bytes = prefix_of_host(kNobody).size();
     std::vector<MemberId> hosts;

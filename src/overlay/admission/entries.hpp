@@ -13,6 +13,10 @@
 namespace grapevine::overlay {
 
 [[nodiscard]] std::set<MemberId> hosts_in_map(const protocol::Node& node, Instant now);
+/// The hosts that are not retired, and that this daemon knows only by their entries: they went
+/// before it started, or it has forgotten them.
+[[nodiscard]] std::vector<std::string> names_of_unmet_hosts(const protocol::Node& node,
+                                                            Instant now);
 [[nodiscard]] std::vector<protocol::StateEntry> entries_of(const protocol::Node& node, Instant now,
                                                            MemberId host);
 /// Whether the host has written nothing after `unix_ms`, and is not known to be gone for good.
