@@ -32,8 +32,8 @@ std::string groups_table(const json::array& groups, const Paint& paint) {
 std::string group_with_hosts(const json::value& group, const Paint& paint) {
     std::string table = groups_table(json::array(1, group), paint);
     if (const json::array& absent = items_at(group, "absent_hosts"); !absent.empty())
-        table +=
-            fmt::format("\nhosts that had workers, and are away: {}\n", safe_text(text_of(absent)));
+        table += fmt::format("\nhosts that are away, and may have workers: {}\n",
+                             safe_text(text_of(absent)));
     if (items_at(group, "hosts").empty()) return table;
     return table + "\n" +
            table_of(items_at(group, "hosts"),

@@ -79,7 +79,7 @@ TEST_F(GroupCommands, a_name_with_several_topics_needs_one_of_them) {
 TEST_F(GroupCommands, a_host_that_is_away_is_shown_and_keeps_its_group) {
     daemon_.on("GET /v1/overlays/demo/groups", 200,
                R"({"groups":[{"name":"mailers","topic":"order.*","absent_hosts":["web-2"]}]})");
-    EXPECT_TRUE(command({"groups", "mailers"}).out.ends_with("and are away: web-2\n"));
+    EXPECT_TRUE(command({"groups", "mailers"}).out.ends_with("may have workers: web-2\n"));
     EXPECT_TRUE(command({"retire", "mailers"}).err.contains("grapevine retire --host web-2"));
     EXPECT_FALSE(has_deleted());
 }
