@@ -9,15 +9,15 @@ CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan
 # step of the first lane also waits for those of other lanes that stand before it. So each build
 # stands before its tests, and `install` before the steps that link build/release again.
 # A step of `.ci/run` is repeated only if it then tests the packaged program, or has new seeds.
-RELEASE_STEPS=(build web system scenarios released upgrades site calls consul-clients grpc-clients
-    frameworks benchmarks libraries mono setup provisioning platforms install other-builds unit-gcc
-    tsan arm bare-builds bare deploys containers pipeline pipeline-hosts endurance kubernetes alerts
-    asan-simulated seeds determinism year year-admission)
-# These mostly wait for hosts and other products. They begin after the system tests, which fill the
-# processors by themselves, and after `site`, after which build/release/grapevine is linked again.
-SIDE_LANES['calls']='setup provisioning platforms install containers endurance kubernetes'
-# These wait too, and begin after the steps of the first lane that judge times.
-SIDE_LANES['grpc-clients']='deploys pipeline pipeline-hosts alerts'
+RELEASE_STEPS=(build web system scenarios released upgrades site calls deploys consul-clients
+    grpc-clients frameworks benchmarks libraries mono setup provisioning platforms install
+    other-builds unit-gcc tsan arm bare-builds bare endurance containers pipeline pipeline-hosts
+    kubernetes alerts asan-simulated seeds determinism year year-admission)
+# These mostly wait for hosts and other products. They begin after `calls` and `deploys`, whose
+# clients must keep a rate, and after `site`, after which build/release/grapevine is linked again.
+SIDE_LANES['consul-clients']='setup provisioning platforms install endurance containers'
+# These wait too, and begin after the last step of the first lane that judges times.
+SIDE_LANES['grpc-clients']='pipeline pipeline-hosts kubernetes alerts'
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 COMPUTING_STEPS+=' sanitizers lint released other-builds bare-builds'
