@@ -371,7 +371,7 @@ std::set<std::string> ServiceWorld::listed(HostIndex host) const {
     machines_[host].daemon->services().registry().catalogue().visit(
         {}, [&](const control::ServiceInstance& one) {
             if (one.is_available)
-                list.insert(fmt::format("{}/{}:{}", one.host_id.substr(0, 4), one.id, one.port));
+                list.insert(fmt::format("{}/{}:{}", one.host_id, one.id, one.port));
         });
     return list;
 }
@@ -382,8 +382,8 @@ std::set<std::string> ServiceWorld::true_list() const {
         const Acknowledged& truth = machines_[host].truth;
         if (!is_member(host)) continue;
         const auto add = [&](const std::string& id, std::uint64_t port) {
-            list.insert(fmt::format(
-                "{}/{}:{}", control::id_text(world_.member_of(host)).substr(0, 4), id, port));
+            list.insert(
+                fmt::format("{}/{}:{}", control::id_text(world_.member_of(host)), id, port));
         };
         for (const auto& [id, instance] : truth.instances) {
             const bool answers =
