@@ -151,8 +151,7 @@ start_lane() {
     (
         set +m
         ((niceness == 0)) || renice -n "$niceness" -p $BASHPID >/dev/null
-        # At the lowest priority, a test of one minute can take twenty.
-        for name in "${names[@]}"; do CTEST_SECONDS=3600 perform_step "$name"; done
+        for name in "${names[@]}"; do CTEST_SECONDS=1200 perform_step "$name"; done
     ) &
     for name in "${names[@]}"; do LANE_OF[$name]=$!; done
     set +m
