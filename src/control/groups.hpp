@@ -53,7 +53,7 @@ struct GroupView {
     std::uint64_t workers = 0;
     std::uint64_t slots = 0;
     std::vector<Host> hosts{};
-    /// The names of hosts that had workers, and are out of reach or restart their daemon.
+    /// The names of hosts that may have workers, and are out of reach or restart their daemon.
     std::vector<std::string> absent_hosts{};
     std::uint64_t waiting = 0;
     std::uint64_t running = 0;
