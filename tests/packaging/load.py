@@ -1,8 +1,9 @@
 """load.py RATE: sends so many requests a second to port 80 until its input ends.
 
 It prints a line when the first answer has arrived, and at the end how often each outcome occurred,
-as JSON. Each request has its own connection and does not wait for earlier ones. Every second one is
-a POST: proxies repeat a failed GET on another server, which would hide the failure.
+as JSON. Each request has its own connection and does not wait for earlier ones. Half of them are
+POSTs: proxies repeat a failed GET on another server, which would hide the failure. The methods
+change in pairs, or a proxy that takes two servers in turn would send all POSTs to one of them.
 """
 
 import asyncio
@@ -42,7 +43,7 @@ async def main(rate: int) -> None:
     print("started", flush=True)
     begun = time.monotonic()
     async with asyncio.TaskGroup() as requests:
-        for number, method in enumerate(itertools.cycle(("GET", "POST"))):
+        for number, method in enumerate(itertools.cycle(("GET", "GET", "POST", "POST"))):
             if select.select([sys.stdin], [], [], 0)[0]:
                 break
             requests.create_task(count(method))
