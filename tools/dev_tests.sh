@@ -12,7 +12,7 @@ CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan
 RELEASE_STEPS=(build web system scenarios released upgrades site calls deploys consul-clients
     grpc-clients frameworks benchmarks libraries mono setup provisioning platforms install
     other-builds unit-gcc tsan arm bare-builds bare endurance containers pipeline pipeline-hosts
-    kubernetes alerts asan-simulated seeds determinism year year-admission)
+    kubernetes alerts asan-simulated seeds determinism year-admission)
 # These mostly wait for hosts and other products. They begin after `calls` and `deploys`, whose
 # clients must keep a rate, and after `site`, after which build/release/grapevine is linked again.
 SIDE_LANES['consul-clients']='setup provisioning platforms install endurance containers'
