@@ -3,10 +3,13 @@
 #include <gtest/gtest.h>
 
 #include "sim/testing.hpp"
+#include "support/pooled.hpp"
 #include "support/seeds.hpp"
 
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
+using grapevine::testing::Samples;
+using grapevine::testing::StandardDeviation;
 
 namespace grapevine::sim::boot_keys_test {
 namespace {
@@ -20,7 +23,8 @@ std::uint64_t unpaired(const World& world) {
 }
 
 TEST(BootKeys, few_datagrams_lack_their_key_while_members_join_fail_and_return) {
-    for_each_seed(3, [](std::uint64_t seed) {
+    Samples dropped("datagrams without their key, of thousands");
+    for_each_seed(40, [&](std::uint64_t seed) {
         WorldConfig config = world_config(16, protocol::Profile::fast, seed);
         config.network.loss = 0.05;
         World world(std::move(config));
@@ -33,9 +37,10 @@ TEST(BootKeys, few_datagrams_lack_their_key_while_members_join_fail_and_return) 
             ASSERT_TRUE(world.run_until([&] { return world.has_converged(); }, 10s)) << host;
         }
         world.run_for(5s);
-        EXPECT_LT(unpaired(world), 20U) << "of thousands";
+        dropped.add(static_cast<double>(unpaired(world)));
         EXPECT_EQ(violations_of(world), "");
     });
+    EXPECT_TRUE(dropped.mean_is_at_most(16, StandardDeviation{5.9}));  // Of 300 seeds.
 }
 
 }  // namespace
