@@ -88,7 +88,9 @@ def redis(overlay):
 def layers(redis, password=None):
     """Ours, and the two of Redis. Without `password` each has the right one."""
     ours = {"name": "shop", "token": password}
-    theirs = {"hosts": [f"{redis.url}?password={password or 'right'}"]}
+    # By default redis-py gives up after five seconds, just when an idle read of the layer ends.
+    theirs = {"hosts": [{"address": f"{redis.url}?password={password or 'right'}",
+                         "socket_timeout": None}]}
     return [{"BACKEND": backend, "CONFIG": config} for backend, config in (
         ("grapevine.adapters.channels.ChannelLayer", ours),
         ("channels_redis.core.RedisChannelLayer", theirs),
