@@ -40,7 +40,8 @@ TEST(BootKeys, few_datagrams_lack_their_key_while_members_join_fail_and_return) 
         dropped.add(static_cast<double>(unpaired(world)));
         EXPECT_EQ(violations_of(world), "");
     });
-    EXPECT_TRUE(dropped.mean_is_at_most(16, StandardDeviation{5.9}));  // Of 300 seeds.
+    // The mean and the deviation were measured with 300 seeds.
+    EXPECT_TRUE(dropped.mean_is_at_most(16, StandardDeviation{5.9}));
 }
 
 }  // namespace
