@@ -22,7 +22,10 @@ void Callers::step() {
     for (Pair& pair : pairs_) step(pair);
     for (HostIndex host = 0; host < fleet_.world().size(); ++host) {
         for (const Program& program : fleet_.host(host).programs) {
-            if (program.is_drained || !program.serves()) listed_at_.erase(program.pid);
+            // A caller may get an instance in the moment before the disk refuses its registration.
+            if (program.is_drained || !program.serves() ||
+                program.registration == Program::Registration::refused)
+                listed_at_.erase(program.pid);
             // Otherwise an instance that flaps would never work long enough to count as listed.
             if (program.state == Program::State::sick && !card_.faults_overlap())
                 listed_at_[program.pid] = fleet_.world().now();

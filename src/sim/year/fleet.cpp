@@ -381,9 +381,16 @@ void Fleet::enlist(HostIndex index, Program& program) {
     if (services == nullptr) return;
     const Plan& wanted = plan(program.service);
     const bool is_library = wanted.has_check(control::CheckType::connection);
+    const bool is_watched = wanted.has_check(control::CheckType::process);
     control::Registrar by;
-    if (is_library || wanted.has_check(control::CheckType::process)) by.process = program.pid;
-    services->put(wanted.spec_on(index), by, [](const auto&) {});
+    if (is_library || is_watched) by.process = program.pid;
+    const bool may_be_refused = is_watched && host(index).computer.is_disk_full;
+    services->put(wanted.spec_on(index), by,
+                  [&program, pid = program.pid, may_be_refused](const auto& outcome) {
+                      using enum Program::Registration;
+                      if (program.pid != pid || program.registration == accepted) return;
+                      program.registration = outcome ? accepted : may_be_refused ? refused : asked;
+                  });
     if (!is_library) return;
     const auto owner = static_cast<control::ServiceOwner>(program.pid);
     program.connection =
@@ -404,6 +411,7 @@ void Fleet::start_program(HostIndex index, Service service) {
     end_process(index, started);
     started.state = Program::State::working;
     started.pid = ++last_pid_;
+    started.registration = Program::Registration::asked;
     host(index).computer.processes.insert(started.pid);
     enlist(index, started);
 }

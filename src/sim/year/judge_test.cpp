@@ -37,6 +37,29 @@ TEST(Judge, has_nothing_against_a_confirmed_drain_or_a_page_that_is_needed) {
     });
 }
 
+// A registration is published while the disk writes, so callers get it until the disk refuses it.
+TEST(Judge, owes_no_list_to_a_process_whose_registration_a_full_disk_has_refused) {
+    std::size_t listed_before_refusal = 0;
+    const auto restart_on_a_full_disk = [&](Judge& judge) {
+        Fleet& fleet = judge.fleet;
+        const auto listed = [&] { return fleet.host(1).daemon->choose("db").size(); };
+        fleet.break_program(0, Service::db, Program::State::stopped);
+        fleet.run(1s);
+        fleet.fill_disk(0);
+        fleet.host(0).computer.disk_delay = 4s;
+        fleet.start_program(0, Service::db);
+        fleet.run(Fleet::kStep);
+        fleet.host(0).computer.disk_delay = 0s;
+        listed_before_refusal += listed();
+        fleet.run(200s);
+        EXPECT_EQ(listed(), 0U);
+    };
+    for_each_seed(5, [&](std::uint64_t seed) {
+        EXPECT_EQ(scores_of(seed, Need::person, restart_on_a_full_disk), Counts());
+    });
+    EXPECT_GT(listed_before_refusal, 0U);
+}
+
 TEST(Judge, a_host_that_loses_its_link_turns_to_its_own_instance_within_the_allowance) {
     for_each_seed(10, [](std::uint64_t seed) {
         Fleet fleet(seed);

@@ -53,10 +53,17 @@ struct Program {
         sick,       ///< It answers its requests and its health check with errors.
         busy,       ///< It serves requests, too slowly for its health check.
     };
+    /// What has become of the registration of the running process.
+    enum class Registration : std::uint8_t {
+        asked,
+        accepted,
+        refused,  ///< The disk was full, and the daemon has gone back to a process that has ended.
+    };
 
     Service service = Service::web;
     State state = State::stopped;
     std::int64_t pid = 0;
+    Registration registration = Registration::asked;
     bool is_drained = false;
     bool is_drain_confirmed = false;
     std::vector<std::string> warned_of{};  ///< The hosts that its confirmed drain has not reached.
