@@ -179,7 +179,9 @@ test("a failover is on the overview and in the history, and its service says whi
   await alpha.ask("DELETE", `${path}/db-1`);
   await overview.page.getByRole("region", { name: "Failovers of this host" }).waitFor({ state: "detached" });
   await beta.ask("DELETE", `${path}/db-2`);
-  for (const seen of [service, overview]) await closeClean(seen);
+  // The page of a service polls the checks of an instance until it learns of the deletion.
+  await closeClean(service, /status of 404.*\/local-services\/db-[12]\b/);
+  await closeClean(overview);
 });
 
 test("the death of a host is the end of its services", async () => {
