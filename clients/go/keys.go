@@ -40,18 +40,17 @@ func (c *Client) Follow(ctx context.Context, prefix string) (*FollowedKeys, erro
 }
 
 // FollowSaved is Follow for a program that must start while its daemon is away. After a second at
-// most, it returns with a stale saved copy, or with none: see HasCopy. The values are saved
-// unencrypted, in the folder of the saved lists.
+// most, it returns with a stale saved copy. Without one, it waits for a daemon that is only slow,
+// up to the client's timeout: see HasCopy. The values are saved unencrypted, in the folder of the
+// saved lists.
 func (c *Client) FollowSaved(ctx context.Context, prefix string) (*FollowedKeys, error) {
 	if c.http.life.Err() != nil {
 		return nil, ErrClosed
 	}
-	wait := firstListWaitMax
-	if c.http.Timeout < wait {
-		wait = c.http.Timeout
-	}
-	brief, cancel := context.WithTimeout(ctx, wait)
+	bounded, cancel := context.WithTimeout(ctx, c.http.Timeout)
 	defer cancel()
+	brief, cancelBrief := context.WithTimeout(bounded, firstListWaitMax)
+	defer cancelBrief()
 	k := &FollowedKeys{prefix: prefix, reported: map[string]*Entry{}}
 	k.toleratesOversize = oversize.IsTolerated(ctx)
 	k.saved = &savedCopy{savedLists: c.lists.saved, prefix: prefix}
@@ -62,19 +61,34 @@ func (c *Client) FollowSaved(ctx context.Context, prefix string) (*FollowedKeys,
 			c.http.log.add(err) // The caller may have returned with the saved copy.
 		}
 	}()
-	// The timeout of these two waits has the same consequence as an absent daemon.
+	// The timeout of these waits has the same consequence as an absent daemon.
 	go func() {
-		_ = c.session.until(brief, c.session.isAway)
+		_ = c.session.until(bounded, c.session.isAway)
 		cancel()
 	}()
-	_ = k.wait(brief, func() bool { return k.current != nil || k.problem != nil })
+	isAnswered := func() bool { return k.current != nil || k.problem != nil }
+	_ = k.wait(brief, isAnswered)
+	saved := k.loadIfUnknown()
+	if saved == nil { // A busy machine must not start the program without its keys.
+		_ = k.wait(bounded, isAnswered)
+	}
 	if err := ctx.Err(); err != nil {
 		return k.opened(err)
 	}
-	return k.opened(k.loadIfUnknown())
+	return k.opened(k.beginIfUnknown(saved))
 }
 
-func (k *FollowedKeys) loadIfUnknown() error {
+// loadIfUnknown returns nil if the daemon has sent the keys, or if there is no saved copy.
+func (k *FollowedKeys) loadIfUnknown() map[string]*Entry {
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	if k.current != nil {
+		return nil
+	}
+	return k.saved.load()
+}
+
+func (k *FollowedKeys) beginIfUnknown(saved map[string]*Entry) error {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.current != nil || k.err != nil {
@@ -84,7 +98,7 @@ func (k *FollowedKeys) loadIfUnknown() error {
 		return k.problem
 	}
 	result := "the saved copy is stale"
-	if k.current = k.saved.load(); k.current == nil {
+	if k.current = saved; k.current == nil {
 		result = "there is no saved copy"
 	}
 	for key := range k.current {

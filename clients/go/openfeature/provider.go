@@ -93,7 +93,7 @@ func (p *Provider) Status() of.State {
 	return state
 }
 
-// Init waits about a second at most, and never fails: a program must start without its flags.
+// Init never fails: a program must start without its flags if the daemon is away.
 func (p *Provider) Init(of.EvaluationContext) error {
 	ctx, stop := context.WithCancel(context.Background())
 	if earlier := p.stop.Swap(&stop); earlier != nil {

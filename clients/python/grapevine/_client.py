@@ -197,8 +197,8 @@ class Client:
     def follow(self, prefix: str, *, saved: bool = False) -> FollowedKeys:
         """Waits for the present keys that begin with `prefix`, and keeps a copy of them current.
 
-        With `saved` it waits a second at most, and then begins with the copy that an earlier
-        process has saved, or with none. That file is not encrypted.
+        With `saved` it begins after a second at most with the copy that an earlier process has
+        saved. Without one, it waits only for a daemon that is slow. That file is not encrypted.
         """
         keys = FollowedKeys(self._session, prefix, saved)
         keys._open()

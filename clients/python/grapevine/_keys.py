@@ -87,7 +87,6 @@ class FollowedKeys(Part):
         session, deadline = self._session, self._session.http.deadline()
         try:
             if self._saved:
-                deadline = deadline.at_most(_FIRST_KEYS_SECONDS_MAX)
                 return self._open_saved(self._saved, deadline, tolerates_oversize)
             session.add(self)
             self._wait(self._is_answered, deadline)
@@ -101,9 +100,16 @@ class FollowedKeys(Part):
 
     def _open_saved(self, saved: SavedKeys, deadline: Deadline, tolerates_oversize: bool) -> None:
         session = self._session
-        session.add(self, deadline)
-        self._wait(lambda: self._is_known or self._problem or session.is_away(), deadline)
+
+        def is_over() -> bool:
+            return self._is_known or self._problem is not None or session.is_away()
+
+        brief = deadline.at_most(_FIRST_KEYS_SECONDS_MAX)
+        session.add(self, brief)
+        self._wait(is_over, brief)
         found = None if self._is_known else saved.load()
+        if found is None:  # A busy machine must not start the program without its keys.
+            self._wait(is_over, deadline)
         with session.lock:
             if self._is_known:
                 return

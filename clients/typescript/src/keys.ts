@@ -74,9 +74,10 @@ export class FollowedKeys extends Part {
   async open(options?: FollowOptions): Promise<this> {
     const signal = options?.signal;
     const { deadline } = this.session.http.limits();
+    let saved: Entry[] | undefined;
     try {
       if (this.#saved) {
-        await this.#waitBriefly({ deadline, signal });
+        saved = await this.#waitOrLoad(this.#saved, { deadline, signal });
       } else {
         await this.session.add(this, signal);
         await this.until(() => this.#isKnown || this.#isRefused, msUntil(deadline), signal);
@@ -87,7 +88,7 @@ export class FollowedKeys extends Part {
     const isTolerated = !!options?.toleratesOversize && this.#problem?.status === 422;
     const canBegin = !this.error && (!this.#isRefused || isTolerated);
     this.#isOpen = this.#isKnown || (!!this.#saved && canBegin);
-    if (this.#isOpen && !this.#isKnown) this.#takeSaved();
+    if (this.#isOpen && !this.#isKnown) this.#takeSaved(saved);
     if (this.#isOpen) return this;
     const silence = new Unavailable(`no keys have arrived: ${this.session.trouble}`);
     return this.abandon(this.error ?? this.#problem ?? silence);
@@ -135,12 +136,12 @@ export class FollowedKeys extends Part {
     if (!this.#reported.get(key)) this.#reported.delete(key);
   }
 
-  /** Adds the part in the background, because the daemon may hang. */
-  async #waitBriefly({ deadline, signal }: Limits): Promise<void> {
+  /** Adds the part in the background, because the daemon may hang. Returns the file's entries. */
+  async #waitOrLoad(file: SavedCopy, { deadline, signal }: Limits): Promise<Entry[] | undefined> {
     const { session } = this;
     this.#stopWatching = session.watch(() => {
       const { failure } = session;
-      if (failure instanceof Refused && [401, 403].includes(failure.status)) this.#saved?.delete();
+      if (failure instanceof Refused && [401, 403].includes(failure.status)) file.delete();
     });
     let isAway = false;
     session.add(this).then(
@@ -156,12 +157,15 @@ export class FollowedKeys extends Part {
     const isOver = () => this.#isKnown || this.#problem || isAway;
     await this.until(isOver, Math.min(FIRST_KEYS_MS, msUntil(deadline)), signal);
     // The name of the file depends on the token, which a busy process may not have read yet.
-    deadline = Math.min(deadline, performance.now() + FIRST_KEYS_MS);
-    await endsInTime(session.http.searched(), { deadline, signal });
+    const searchedBy = Math.min(deadline, performance.now() + FIRST_KEYS_MS);
+    await endsInTime(session.http.searched(), { deadline: searchedBy, signal });
+    const entries = this.#isKnown ? undefined : file.load();
+    // A busy machine must not start the program without its keys.
+    if (!entries) await this.until(isOver, msUntil(deadline), signal);
+    return entries;
   }
 
-  #takeSaved(): void {
-    const entries = this.#saved?.load();
+  #takeSaved(entries?: Entry[]): void {
     this.#isKnown = !!entries;
     for (const entry of entries ?? []) this.#set(entry.key, entry);
     const state = entries ? "come from a saved copy" : "have no saved copy";

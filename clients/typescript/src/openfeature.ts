@@ -45,7 +45,7 @@ export class GrapevineProvider implements Provider {
     refuseNamespace(); // The SDK can swallow an error of `initialize`.
   }
 
-  /** Waits about a second at most, and never fails: a program must start without its flags. */
+  /** Never fails: a program must start without its flags if the daemon is away. */
   async initialize(): Promise<void> {
     const client = this.client ?? new Client();
     const stop = new AbortController();

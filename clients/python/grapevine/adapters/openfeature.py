@@ -54,7 +54,7 @@ class GrapevineProvider(AbstractProvider):
         return Metadata(name="Grapevine")
 
     def initialize(self, evaluation_context: object) -> None:
-        """Waits about a second at most, and never fails: a program must start without its flags."""
+        """Never fails: a program must start without its flags if the daemon is away."""
         self._is_open, token = True, object()
         self._watchers = {os.getpid(): token}
         if keys := self._follow():

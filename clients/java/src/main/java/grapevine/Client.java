@@ -188,8 +188,9 @@ public final class Client implements AutoCloseable {
 
   /**
    * As {@link #follow}, for a program that must start while its daemon is away. After a second at
-   * most, it returns with a stale saved copy, or with none: see {@link FollowedKeys#hasCopy}. The
-   * values are saved unencrypted, in the folder of the saved lists.
+   * most, it returns with a stale saved copy. Without one, it waits for a daemon that is only slow,
+   * up to the client's timeout: see {@link FollowedKeys#hasCopy}. The values are saved unencrypted,
+   * in the folder of the saved lists.
    */
   public FollowedKeys followSaved(String prefix) {
     return new FollowedKeys(session, prefix, lookups.folder).open(limit());

@@ -127,7 +127,7 @@ public final class FollowedKeys extends Part {
 
   FollowedKeys open(TimeLimit limit) {
     try {
-      if (folder != null) return openSaved(limit.atMost(FIRST_KEYS_TIME));
+      if (folder != null) return openSaved(limit);
       session.add(this, limit);
       until(() -> isKnown || (problem != null && problem.status != 503), limit.left());
       if (error != null) throw error;
@@ -141,18 +141,27 @@ public final class FollowedKeys extends Part {
   }
 
   private FollowedKeys openSaved(TimeLimit limit) {
-    session.add(this, limit);
+    TimeLimit brief = limit.atMost(FIRST_KEYS_TIME);
+    session.add(this, brief);
     synchronized (lock) {
-      until(() -> isKnown || problem != null || hasStreamFailed, limit.left());
-      if (error != null) throw error;
-      if (isKnown) return this;
-      // Ending with this problem would delete the file, which a provider of flags still needs.
-      if (problem != null && problem.status != 503 && !hasToleratedProblem()) throw problem;
+      if (awaitKeys(brief)) return this;
       folder.withCopy(prefix, this::load);
+      // A busy machine must not start the program without its keys.
+      if (!isKnown && awaitKeys(limit)) return this;
       String result = isKnown ? "the saved copy is stale" : "there is no saved copy";
       BackgroundLog.warn("no keys below '" + prefix + "' have arrived; " + result);
       return this;
     }
+  }
+
+  /** Returns false if the program may start, although the daemon has sent no keys. */
+  private boolean awaitKeys(TimeLimit limit) {
+    until(() -> isKnown || problem != null || hasStreamFailed, limit.left());
+    if (error != null) throw error;
+    if (isKnown) return true;
+    // Ending with this problem would delete the file, which a provider of flags still needs.
+    if (problem != null && problem.status != 503 && !hasToleratedProblem()) throw problem;
+    return false;
   }
 
   private void load(Path file) throws IOException {

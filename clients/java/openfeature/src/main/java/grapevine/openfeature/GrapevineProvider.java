@@ -59,7 +59,7 @@ public final class GrapevineProvider extends EventProvider {
     return () -> "Grapevine";
   }
 
-  /** Waits about a second at most, and never fails: a program must start without its flags. */
+  /** Never fails: a program must start without its flags if the daemon is away. */
   @Override
   public void initialize(EvaluationContext context) {
     FollowedKeys followed = follow();
