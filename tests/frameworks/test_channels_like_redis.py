@@ -13,6 +13,9 @@ from installed import Program, install
 # Only the default layer of Redis is a model for these steps. The one for pub/sub looks for the
 # members of a group when the message arrives, and only in the calling process when it discards.
 NOT_FOR_PUB_SUB = ("say and leave", "say and join", "a view revokes", "a consumer kicks")
+# Only the layer for pub/sub is a model for these. The default one can lose a message for other
+# consumers while one of them ends.
+NOT_FOR_DEFAULT = ("disconnect", "whisper to one who has left")
 JOB = "from everyday import async_to_sync, say; async_to_sync(say)('room')"
 
 
@@ -42,7 +45,7 @@ def steps(a, b, c):
     ]
 
 
-def play(layer, hosts):
+def play(layer, hosts, without=()):
     """What the three clients have received, by step."""
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(Program(
@@ -62,6 +65,8 @@ def play(layer, hosts):
 
         received = {}
         for name, who, *calls in steps(*(lines[0] for lines in take_lines(bool))):
+            if name in without:
+                continue
             if who == "view":
                 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
                 direct.open(f"http://127.0.0.1:{ports[0]}/", json.dumps(calls).encode(),
@@ -115,14 +120,16 @@ def test_a_job_fails_when_it_would_with_redis(hosts, redis):
 
 @pytest.mark.parametrize("server_count", [1, 2])
 def test_clients_receive_the_same_as_with_redis(hosts, redis, server_count):
-    ours, default, pub_sub = (play(layer, hosts[:server_count]) for layer in layers(redis))
+    ours, default, pub_sub = (
+        play(layer, hosts[:server_count], without)
+        for layer, without in zip(layers(redis), ((), NOT_FOR_DEFAULT, ()), strict=True))
     assert ours["a view revokes"] == [[], ["before"], ["before", "after"]]
 
     # The guide lists these differences from the default layer.
     differences = {"a name with a blank": [[]] * 3}
     if server_count == 2:
         differences["a view adds"] = [["RuntimeError"]] * 3
-    assert {name: got for name, got in ours.items() if got != default[name]} == differences
+    assert {name: ours[name] for name in default if ours[name] != default[name]} == differences
 
     for name in NOT_FOR_PUB_SUB:
         del ours[name], pub_sub[name]
