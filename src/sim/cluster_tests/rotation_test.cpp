@@ -277,9 +277,10 @@ TEST(Rotations, a_newcomer_with_the_old_key_gets_the_new_one_at_any_stage) {
         world.run_for(5s);
         ASSERT_TRUE(world.rotate_keys(0));
         world.run_for(between(world.random(), 0ms, 1s));
-        const auto& ring = world.overlay(1).admin().rotation().ring();
-        const bool is_in_time = ring.size() == 2;
         world.start(7);
+        // The old key must still be there when the newcomer's first datagram arrives.
+        world.run_for(2ms);
+        const bool is_in_time = world.overlay(1).admin().rotation().ring().size() == 2;
         world.run_for(40s);
         if (!is_in_time) return;
         EXPECT_EQ(world.why_not_converged(), "");

@@ -202,8 +202,9 @@ void GroupWorld::crash(HostIndex host, Crash crash) {
 
 void GroupWorld::excuse_partition() {
     for (auto& [group, jobs] : fates_) {
+        // A finished job is in the backlog again if a crash has lost its answer.
         for (JobNumber job = 0; job < published_at_.size(); ++job)
-            jobs[job].is_excused |= is_recent(jobs[job]);
+            jobs[job].is_excused |= is_recent(jobs[job]) || jobs[job].may_begin;
     }
 }
 
