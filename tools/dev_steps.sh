@@ -19,8 +19,8 @@ declare -A SIDE_LANES=()
 declare -A LANE_OF=() # For each step that runs in the background, the process that performs it.
 STEP_PID=''
 declare -A UNREPORTED=() # For each such step until its result is shown, its number.
-# If it is set, steps that pass leave their results there, and a later run does not repeat them.
-RESUME_FOLDER=''
+PASS_FOLDER=build/passed
+declare -A INPUT_HASH=() # For each step whose pass is remembered there, the hash of its inputs.
 
 if [[ -t 1 && -z ${NO_COLOR:-} && ${TERM:-dumb} != dumb ]]; then
     RED=$'\e[31m' GREEN=$'\e[32m' YELLOW=$'\e[33m' BOLD=$'\e[1m' PLAIN=$'\e[0m'
@@ -77,11 +77,51 @@ skip_if_unchanged() {
     rm -f "$LOG_FOLDER/$STEP.passed"
 }
 
-# Adds the result of an earlier run to the table. Fails if the step has not passed before.
+# Reads names of files, and prints their hashes and which are executable. Git lists deleted ones too.
+describe_files() {
+    local file present=()
+    while IFS= read -r file; do
+        [[ ! -f $file ]] || present+=("$file")
+        [[ ! -x $file ]] || echo "executable $file"
+    done
+    printf '%s\n' "${present[@]}" | xargs -d '\n' sha1sum --
+}
+
+# hash_of_inputs STEP: of its function, the variables GRAPEVINE_*, and the files that `inputs_of`
+# lists, committed or not. Prints nothing if it lists none.
+hash_of_inputs() (
+    shopt -s inherit_errexit
+    set -e
+    names=$(inputs_of "$1")
+    [[ -n $names ]] || exit 0
+    {
+        declare -f "step_$1"
+        env | sed -n '/^GRAPEVINE_/p' | LC_ALL=C sort
+        LC_ALL=C sort -u <<<"$names" | describe_files
+    } | sha1sum | cut -d' ' -f1
+)
+
+# remember_passes STEP...: call it before anything is built for these steps. A pass is kept only if
+# the inputs are still the same at its end.
+remember_passes() {
+    local name
+    mkdir -p "$PASS_FOLDER"
+    for name in "$@"; do INPUT_HASH[$name]=$(hash_of_inputs "$name"); done
+}
+
+# keep_pass STEP RESULT...
+keep_pass() {
+    local hash=${INPUT_HASH[$1]:-}
+    [[ -z $hash || $hash != "$(hash_of_inputs "$1")" ]] || echo "$hash ${*:2}" >"$PASS_FOLDER/$1"
+}
+
+# If SKIP_UNCHANGED is set and the step has passed with the same inputs, adds that result to the
+# table. Otherwise it fails.
 resume_step() {
-    local seconds processor passed skipped note
-    [[ -n $RESUME_FOLDER && -s $RESUME_FOLDER/$1 ]] || return 1
-    read -r seconds processor passed skipped note <"$RESUME_FOLDER/$1"
+    local hash seconds processor passed skipped note
+    [[ -n ${SKIP_UNCHANGED:-} && -s $PASS_FOLDER/$1 ]] || return 1
+    read -r hash seconds processor passed skipped note <"$PASS_FOLDER/$1"
+    [[ $hash == "${INPUT_HASH[$1]:-}" ]] || return 1
     TESTS_PASSED=$((TESTS_PASSED + passed))
     TESTS_SKIPPED=$((TESTS_SKIPPED + skipped))
     STEP_ROWS+=("$1|passed|$seconds|$processor|$note${note:+, }in an earlier run")
@@ -90,11 +130,12 @@ resume_step() {
 # run_steps NAME...: all of them, also after one that failed.
 run_steps() {
     local index=0 name left=()
-    mkdir -p "$LOG_FOLDER" ${RESUME_FOLDER:+"$RESUME_FOLDER"}
+    mkdir -p "$LOG_FOLDER"
     for name in "$@"; do resume_step "$name" || left+=("$name"); done
     set -- "${left[@]}"
     for name in "$@"; do
         rm -f "$LOG_FOLDER/$name".{skipped,note,command,result,inputs}
+        [[ -z ${INPUT_HASH[$name]:-} ]] || rm -f "$PASS_FOLDER/$name"
         : >"$LOG_FOLDER/$name.txt"
     done
     LANE_OF=()
@@ -230,8 +271,8 @@ finish_step() {
         result=passed
         [[ ! -f $LOG_FOLDER/$name.note ]] || note+=${note:+, }$(<"$LOG_FOLDER/$name.note")
         [[ ! -f $LOG_FOLDER/$name.inputs ]] || mv "$LOG_FOLDER/$name".{inputs,passed}
-        [[ -z $RESUME_FOLDER ]] || echo "$seconds $processor $((TESTS_PASSED - passed_before))" \
-            "$((TESTS_SKIPPED - skipped_before)) $note" >"$RESUME_FOLDER/$name"
+        keep_pass "$name" "$seconds" "$processor" $((TESTS_PASSED - passed_before)) \
+            $((TESTS_SKIPPED - skipped_before)) "$note"
     fi
     [[ $result == skipped || -z ${LANE_OF[$name]:-} ]] || note+="${note:+, }beside other steps"
     STEP_ROWS+=("$name|$result|$seconds|$processor|$note")

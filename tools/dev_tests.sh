@@ -1,33 +1,39 @@
 # shellcheck shell=bash
-# Part of ./dev: the steps of `./dev test`, and which of them each of its three sizes runs.
+# Part of ./dev: the steps of `./dev test`, and the lists that they form.
 # shellcheck disable=SC2034  # dev_steps.sh reads these variables.
 
 DEFAULT_STEPS=(layers build unit web system clients simulated)
 CHECK_STEPS=(format workflows scenarios mono lint-libraries sanitizers fuzz asan lint
     heavy year mutations)
-# The steps of `./dev test release`. Each begins when those before it in its lane have ended, and a
-# step of the first lane also waits for those of other lanes that stand before it. So each build
-# stands before its tests, and `install` before the steps that link build/release again.
-# A step of `.ci/run` is repeated only if it then tests the packaged program, or has new seeds.
-RELEASE_STEPS=(build web system scenarios released upgrades site calls deploys consul-clients
-    grpc-clients frameworks benchmarks libraries mono setup provisioning platforms install
-    other-builds unit-gcc tsan arm bare-builds bare endurance containers pipeline pipeline-hosts
-    kubernetes alerts asan-simulated seeds determinism year-admission)
-# These mostly wait for hosts and other products. They begin after `calls` and `deploys`, whose
-# clients must keep a rate, and after `site`, after which build/release/grapevine is linked again.
-SIDE_LANES['consul-clients']='setup provisioning platforms install endurance containers'
-# These wait too, and begin after the last step of the first lane that judges times.
+# In the next two lists, each step begins when those before it in its lane have ended, and a step of
+# the first lane also waits for those of other lanes that stand before it. So each build stands
+# before its tests. tools/dev_inputs.sh has the inputs of these steps.
+# Is this package right? A step of `.ci/run` is repeated only if it then tests the packaged program.
+RELEASE_STEPS=(build web system scenarios released upgrades libraries platforms install
+    tsan-builds tsan bare-builds bare determinism)
+# Do other products and machines still work with it?
+INTEROP_STEPS=(site calls deploys consul-clients grpc-clients frameworks benchmarks mono setup
+    provisioning containers other-builds unit-gcc arm pipeline pipeline-hosts kubernetes alerts)
+# Do new seeds and long runs find anything? `./dev soak` runs these after its rounds.
+SOAK_STEPS=(seeds endurance year year-admission asan-simulated)
+# The side lanes mostly wait for hosts and other products.
+SIDE_LANES['libraries']='platforms install'
+# These begin after `calls` and `deploys`, whose clients must keep a rate.
+SIDE_LANES['consul-clients']='setup provisioning containers'
+# These begin after the last step of the first lane that judges times.
 SIDE_LANES['grpc-clients']='pipeline pipeline-hosts kubernetes alerts'
 WAITING_STEPS='unit web system clients asan scenarios tsan mono libraries platforms'
+WAITING_STEPS+=' consul-clients frameworks'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
-COMPUTING_STEPS+=' sanitizers lint released other-builds bare-builds'
+COMPUTING_STEPS+=' sanitizers lint released tsan-builds other-builds bare-builds'
 
 # Which tests the steps web, system, clients and simulated run: `smoke` in ./dev test, `rest` in
 # ./dev test checks, and otherwise `all`.
 PART=all
 
-# In `./dev test release`: the program from the package.
+# In `./dev test release` and `interop`: the program from the package, and where that is unpacked.
 PACKAGED=''
+UNPACKED=$PWD/build/unpacked
 
 # For tests under the address sanitizer. The default quarantine of 256 MB costs a quarter of their
 # time in page faults; our libraries are static, so the linker finds double definitions.
@@ -312,7 +318,7 @@ test_daemons() {
     use_program
     # The tests look for these two beside the program.
     [[ -z $PACKAGED ]] || cp build/dev/{grapevine-maelstrom,example_rumor} "${PACKAGED%/*}"
-    [[ -z $PACKAGED ]] || export GRAPEVINE_SYMBOLS=$RESUME_FOLDER/symbols
+    [[ -z $PACKAGED ]] || export GRAPEVINE_SYMBOLS=$UNPACKED/symbols
     if ((EUID == 0)); then
         run_pytest -n "$1" --dist loadgroup -m "$2"
     else
@@ -512,10 +518,10 @@ step_provisioning() {
     test_packaging provisioning
 }
 
-# A step of its own, so that a release compiles these while other steps wait for daemons.
+# Steps of their own, so that these compile while other steps wait for daemons.
+step_tsan-builds() { build tsan; }
 step_other-builds() {
     build_tests_with_gcc
-    build tsan
     build_for_arm
 }
 
@@ -573,8 +579,9 @@ step_packages() {
     local deb
     PACKAGE_WORDS=$(dpkg --print-architecture) step_package
     deb=$(grep '^/.*\.deb$' "build/log/$STEP.txt")
-    run_logged dpkg-deb --extract "$deb" "$RESUME_FOLDER"
-    run_logged cp "$(grep '^/.*-linux-.*\.debug$' "build/log/$STEP.txt")" "$RESUME_FOLDER/symbols"
+    rm -rf "$UNPACKED"
+    run_logged dpkg-deb --extract "$deb" "$UNPACKED"
+    run_logged cp "$(grep '^/.*-linux-.*\.debug$' "build/log/$STEP.txt")" "$UNPACKED/symbols"
 }
 
 # The Go of Debian 12 is too old for consul-template.
@@ -609,13 +616,14 @@ need_for_steps() {
                 kubernetes)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
-            sanitizers | fuzz | asan* | tsan | mutations) sections+=(sanitizers) ;;
+            sanitizers | fuzz | asan* | tsan* | mutations) sections+=(sanitizers) ;;
             mono | pipeline | calls) sections+=(clients) ;;
             frameworks) sections+=(clients frameworks) ;;
             *libraries) sections+=(lint clients libraries) ;;
             containers | site | alerts) sections+=("$step") ;;
             benchmarks) need_micromamba "$step" && sections+=(bench peers) ;;
-            other-builds) sections+=(sanitizers site package roots arm64 armhf) ;;
+            packages) sections+=(site package) ;;
+            other-builds) sections+=(site package roots arm64 armhf) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;
             pipeline-hosts) sections+=(clients roots provisioning) ;;
@@ -639,44 +647,33 @@ need_for_steps() {
     }
 }
 
-# Changes with every edit, committed or not.
-hash_of_sources() {
-    {
-        git rev-parse HEAD &&
-            git diff --binary HEAD &&
-            git ls-files -z --others --exclude-standard | xargs -0 -r sha1sum
-    } | sha1sum | cut -c1-12
-}
-
-# test_release [STEP...]: without steps, all.
-test_release() {
+# test_package STEP...: makes the packages, and runs the steps with their program.
+test_package() {
     if ((EUID != 0)); then
-        say_error "the tests of a release start containers, which takes root: run them with sudo"
+        say_error "the tests of a package start containers, which takes root: run them with sudo"
         exit 3
     fi
-    need_for_steps "${RELEASE_STEPS[@]}"
-    RESUME_FOLDER=$PWD/build/passed/$(hash_of_sources)
-    PACKAGED=$RESUME_FOLDER/usr/bin/grapevine
-    say "steps that have passed with these sources are not repeated; to repeat: rm -r build/passed"
-    run_steps packages
-    ((STEPS_FAILED == 0)) || return 0
-    if (($# > 0)); then
-        run_steps "$@"
-        return
-    fi
-    SKIP_UNCHANGED=1
+    need_for_steps packages "$@"
     # Releases are made on Debian 12. The bare Debian 13 shows what packages.txt lacks for both.
     export GRAPEVINE_DEBIAN=${GRAPEVINE_DEBIAN:-13}
-    run_steps "${RELEASE_STEPS[@]}"
+    remember_passes "$@"
+    # It tests HEAD, so its pass says nothing about other files.
+    [[ -z $(git status --porcelain) ]] || unset 'INPUT_HASH[bare]'
+    PACKAGED=$UNPACKED/usr/bin/grapevine
+    [[ -z ${SKIP_UNCHANGED:-} ]] ||
+        say "steps that have passed with the same inputs are not repeated, unless you name them"
+    run_steps packages
+    ((STEPS_FAILED > 0)) || run_steps "$@"
+    print_summary
 }
 
 check_steps() {
     local step known
-    known=$(printf '%s\n' "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}" "${RELEASE_STEPS[@]}" |
-        sort -u | xargs)
+    known=$(printf '%s\n' "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}" "${RELEASE_STEPS[@]}" \
+        "${INTEROP_STEPS[@]}" "${SOAK_STEPS[@]}" | sort -u | xargs)
     for step in "$@"; do
         [[ " $known " == *" $step "* ]] ||
-            usage_error "no test step '$step'; give only checks, release first, or some of: $known"
+            usage_error "no test step '$step'; give checks, release or interop, or some of: $known"
     done
 }
 
@@ -690,10 +687,19 @@ command_test() {
             SKIP_UNCHANGED=1 PART=rest
             set -- build web system clients "${CHECK_STEPS[@]}" simulated
             ;;
-        release | 'release '*)
+        release)
+            SKIP_UNCHANGED=1
+            test_package "${RELEASE_STEPS[@]}"
+            return
+            ;;
+        interop)
+            SKIP_UNCHANGED=1
+            test_package "${INTEROP_STEPS[@]}"
+            return
+            ;;
+        'release '* | 'interop '*)
             check_steps "${@:2}"
-            test_release "${@:2}"
-            print_summary
+            test_package "${@:2}"
             return
             ;;
     esac

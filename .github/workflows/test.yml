@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * 6" # Weekly; nothing special in this time.
   workflow_dispatch:
     inputs:
       release:
@@ -15,8 +17,17 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        # No job keeps build/passed, so each runs all steps of its list.
+        command: >-
+          ${{ fromJSON(
+          inputs.release && '[".ci/run", "./dev test release", "./dev test interop", "./dev soak"]'
+          || github.event_name == 'schedule' && '["./dev test interop", "./dev soak"]'
+          || '[".ci/run"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.release && 360 || 90 }}
+    timeout-minutes: ${{ matrix.command == '.ci/run' && 90 || 360 }}
     container:
       image: debian:12
       # The tests make network and mount namespaces, and need an init that reaps orphans.
@@ -35,16 +46,14 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: .ci/run
-      - if: inputs.release
+      - if: startsWith(matrix.command, './dev test')
         uses: actions/setup-go@v7
         with:
           go-version-file: tests/clients/grpc-go/go.mod
           cache: false
-      - if: inputs.release
-        run: ./dev test release
+      - run: ${{ matrix.command }}
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: logs
+          name: logs-${{ strategy.job-index }}
           path: build/log
