@@ -50,7 +50,6 @@ install_previous_node() {
     local tools=$CLONE/clients/typescript/node_modules
     "$tools/.bin/tsc" --project "$library" --noCheck --declaration false --typeRoots "$tools/@types"
     cp package.json server.js commands.js previous
-    sed 's/{ name: "shop" }//' server.js >previous/nameless.js
 }
 
 install_python() {

@@ -16,7 +16,7 @@ from harness.daemons import CHECKOUT
 from harness.overlays import stopped
 from harness.waiting import PATIENCE, becomes, eventually
 from installed import AGES, PREVIOUS_RELEASE, Program, install
-from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMES
+from namespaces import NAMESPACE_ERROR, WRONG_NAMES
 
 PYTHON = "venv/bin/python"
 MISSED = "grapevine.missed"
@@ -52,9 +52,9 @@ def serve(overlay, folder):
 
 @pytest.fixture
 def script(overlay, folder):
-    def start_script(host, project="shop", **variables):
+    def start_script(host, **variables):
         return overlay.enter_context(
-            Program(folder, PYTHON, "layer.py", project, GRAPEVINE_STATE=host.state, **variables))
+            Program(folder, PYTHON, "layer.py", "shop", GRAPEVINE_STATE=host.state, **variables))
     return start_script
 
 
@@ -65,8 +65,8 @@ def old_script(script, tmp_path):
         ["git", "archive", f"{PREVIOUS_RELEASE}:clients/python", "grapevine"], cwd=CHECKOUT)
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
 
-    def start_script(host, project="shop", **variables):
-        started = script(host, project, PYTHONPATH=tmp_path, **variables)
+    def start_script(host, **variables):
+        started = script(host, PYTHONPATH=tmp_path, **variables)
         assert started("sys.modules['grapevine'].__file__").startswith(str(tmp_path))
         return started
     return start_script
@@ -127,40 +127,11 @@ def test_a_single_channel_gets_its_messages_from_any_host(hosts, script):
     assert one.log() + two.log() == ""
 
 
-def check_exchange(one, two):
-    for sender, receiver in ((one, two), (two, one)):
-        channel = receiver("listen('chat')")
-        sender(f"call('send', '{channel}', {{'type': 'direct'}}), say('last')")
-        assert receiver(f"read_until('{channel}', 'chat.line')") == ["direct"]
-
-
 def write_project(folder, package, **config):
     layer = {"BACKEND": "grapevine.adapters.channels.ChannelLayer", "CONFIG": config}
     (folder / package).mkdir()
     (folder / package / "settings.py").write_text(
         f"INSTALLED_APPS = ['grapevine']\nCHANNEL_LAYERS = {{'default': {layer}}}")
-
-
-@only_current
-@pytest.mark.parametrize(("name", "namespace", "qualified"), QUALIFIED_NAMES)
-def test_the_step_for_a_namespace_splits_no_deploy(hosts, script, old_script, name, namespace,
-                                                   qualified):
-    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", f"channels.{name}.>").strip()
-    old = old_script(hosts[0], GRAPEVINE_NAMESPACE=namespace)
-    new = script(hosts[1], GRAPEVINE_OVERLAY="demo", GRAPEVINE_TOKEN=token)
-    old(f"configure(name='{name}')")
-    new(f"configure(name='{qualified}')")
-    check_exchange(old, new)
-    assert old.log() + new.log() == ""
-
-
-@only_current
-def test_the_step_for_a_guessed_name_splits_no_deploy(hosts, script, old_script, tmp_path):
-    write_project(tmp_path, "mysite")
-    old, new = old_script(hosts[0], "mysite"), script(hosts[1])
-    new("configure(name='mysite')")
-    check_exchange(old, new)
 
 
 @only_current

@@ -14,7 +14,7 @@ from harness.overlays import stopped
 from harness.processes import Processes
 from harness.waiting import PATIENCE, SLOWNESS, becomes, eventually
 from installed import AGES, Program, install
-from namespaces import NAMESPACE_ERROR, QUALIFIED_NAMES, WRONG_NAMES
+from namespaces import NAMESPACE_ERROR, WRONG_NAMES
 
 SOCKETS = "io.fetchSockets().then((all) => all.length)"
 SERVER_COUNT = "io.of('/').adapter.serverCount()"
@@ -36,9 +36,8 @@ def clients(overlay, folder):
 
 @pytest.fixture
 def start(overlay, folder):
-    def start_server(host, script="server.js", namespace=None, **options):
+    def start_server(host, script="server.js", **options):
         more = {"OPTIONS": json.dumps({"name": "shop"} | options)} if options else {}
-        more |= {} if namespace is None else {"GRAPEVINE_NAMESPACE": namespace}
         return overlay.enter_context(
             Program(folder, "node", script, PORT=0, GRAPEVINE_STATE=host.state, **more))
     return start_server
@@ -138,30 +137,6 @@ def test_applications_do_not_hear_each_other_and_a_token_limits_one(hosts, start
     for name in WRONG_NAMES:
         assert "use 1 to 102" in other(f"createAdapter({json.dumps({'name': name})})")["error"]
     assert "no option 'nmae'" in other("createAdapter({ nmae: 'a' })")["error"]
-
-
-@only_current
-@pytest.mark.parametrize(("name", "namespace", "qualified"), QUALIFIED_NAMES)
-def test_the_step_for_a_namespace_splits_no_deploy(hosts, start, name, namespace, qualified):
-    token = hosts[1].ok("token", "create", "shop", "--scope", "read", "--scope", "publish",
-                        "--topic", f"socketio.{name}.>").strip()
-    production = start(hosts[0], name=name)
-    old = start(hosts[0], "previous/server.js", namespace=namespace, name=name)
-    new = start(hosts[1], name=qualified, token=token, overlay="demo")
-    wait_for_each_other([old, new])
-    assert old("io.serverSideEmitWithAck('who')") == [new("port")]
-    assert new("io.serverSideEmitWithAck('who')") == [old("port")]
-    assert production(SERVER_COUNT) == 1
-    assert old.log() + new.log() == ""
-
-
-@only_current
-def test_the_step_for_a_guessed_name_splits_no_deploy(hosts, start):
-    # The package is "@example/shop".
-    old, new = start(hosts[0], "previous/nameless.js"), start(hosts[1], name="example-shop")
-    wait_for_each_other([old, new])
-    assert old("io.serverSideEmitWithAck('who')") == [new("port")]
-    assert new("io.serverSideEmitWithAck('who')") == [old("port")]
 
 
 @only_current

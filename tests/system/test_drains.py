@@ -293,18 +293,6 @@ def test_a_run_without_a_connection_says_by_its_route_that_it_stops() -> None:
               "it uses the route, and no drain", asked)
 
 
-def test_the_drain_by_which_a_run_of_0_8_0_stops_does_not_keep_its_successor_out() -> None:
-    with Overlay() as overlay:
-        host = overlay.add("one")
-        old = Program(overlay, host, "old", 81)
-        eventually(lambda: host.ports("web") == [81], "it is listed")
-        host.ask_overlay("PUT", "/services/web/maintenance", {"reason": "it is being stopped"})
-        check(host.ports("web") == [], "the stop takes it out")
-        old.end()
-        Program(overlay, host, "new", 81)
-        eventually(lambda: host.ports("web") == [81], "its successor is listed without a restore")
-
-
 def test_two_versions_run_beside_each_other_and_their_name_means_both():
     with Overlay() as overlay:
         host = overlay.add("one")

@@ -16,8 +16,7 @@ from days import check_absences
 from harness import daemons
 from harness.agents import Follower, all_see, end
 from harness.claims import check
-from harness.daemons import BINARY, CHECKOUT, run
-from harness.processes import Processes
+from harness.daemons import BINARY, CHECKOUT
 from harness.waiting import Failed, eventually
 from releases import Member, released_program
 
@@ -232,25 +231,6 @@ def test_each_notices_the_death_of_the_other():
             os.kill(members[victim].pid, signal.SIGCONT)
             all_see(members)
             check(True, f"{victim} is silent, held dead by all, and comes back")
-
-
-def test_a_member_of_the_release_refuses_new_groups_and_impairs_existing_ones():
-    with mixture() as members, Processes() as processes:
-        new, old = members["new1"], members["old1"]
-        code, _, error = run("work", "jobs", "workers", "--", "true",
-                             GRAPEVINE_STATE=str(new.state))
-        check(code != 0 and "too old to keep jobs" in error, "a new group is refused", error)
-        for name in ("old1", "old2"):
-            members[name].stop()
-            eventually(lambda gone=name: new.status_of(gone) == "left", f"{name} has left")
-        processes.variables["GRAPEVINE_STATE"] = str(new.state)
-        processes.launch("worker", BINARY, "work", "jobs", "workers", "--", "cat")
-        eventually(lambda: new.get("/groups")["groups"], processes.logs)
-        old.start()
-        eventually(lambda: "group_impaired" in new.conditions(), "the group warns")
-        old.publish("jobs", "from the release")
-        eventually(lambda: "from the release" in processes.log("worker"), processes.logs)
-        check(old.counters()["dropped_malformed_total"] == 0, "the release gets no note")
 
 
 def go_back(member):

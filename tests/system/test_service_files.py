@@ -20,7 +20,6 @@ import pytest
 from harness.agents import KEY, Agent
 from harness.daemons import BINARY, FAILED, NO_DEATHS, OK, Daemon, run, taken_port
 from harness.waiting import PATIENCE, eventually
-from releases import released_program
 from renderers import QUICK, RenderTest
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
@@ -354,31 +353,6 @@ class Overlays(HostTest):
         self.configure(OVERLAY + self.STAGING + dns + 'overlay = "demo"\n')
         self.reload(OK)
         self.assertEqual(self.ports("staging"), {})
-
-    def start_release(self):
-        self.agent.program = released_program()
-        self.start()
-        self.agent.program = BINARY
-
-    @pytest.mark.upgrades
-    @pytest.mark.timeout(1800)  # It may be the test that builds the release.
-    def test_an_upgrade_with_one_overlay_needs_no_change(self):
-        self.start_release()
-        self.assertEqual(self.check()[0], OK)
-        self.agent.restart()
-        self.create("staging")
-        self.expect_apart("staging")
-
-    @pytest.mark.upgrades
-    @pytest.mark.timeout(1800)
-    def test_an_upgrade_with_two_overlays_fails_the_check_and_loses_no_service(self):
-        self.start_release()
-        self.create("staging")
-        self.assertEqual(self.check()[0], FAILED)
-        self.agent.restart()
-        self.expect_refused()
-        self.assertEqual((self.ports(), self.ports("staging")), (self.BOTH, self.BOTH))
-        self.cure()
 
     def test_the_files_follow_the_only_overlay_when_it_is_replaced(self):
         self.start()
