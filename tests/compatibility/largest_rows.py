@@ -17,6 +17,9 @@ JSON_ID = "j" * 128
 BINARY_ID = "b" * 128
 # 0.2.0 had no limit but that of a request.
 LONG_REASON = "é" * 100_000
+# 0.2.0 to 0.8.0. The migration to `user_version` 2 converts these rows.
+WITH_JSON_SERVICES = ("3e04c9e", "8ca5e595", "f5f77582", "144d9d72", "b5d7f553", "4fff0c88",
+                      "22373ca7")
 
 
 def varint(number: int) -> bytes:
@@ -82,7 +85,8 @@ def third_rows() -> list[Row]:
 def rows_of(release: str) -> list[Row]:
     """A release also keeps the rows of earlier ones."""
     count = {"eab10b4": 1, "3e04c9e": 2}.get(release, 3)
-    return [row for rows in (first_rows, second_rows, third_rows)[:count] for row in rows()]
+    return [row for rows in (first_rows, second_rows, third_rows)[:count] for row in rows()
+            if release in WITH_JSON_SERVICES or row[0] != "services/main"]
 
 
 def write(state: pathlib.Path, rows: list[Row]) -> None:

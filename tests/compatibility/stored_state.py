@@ -12,6 +12,7 @@ import surface
 from client import Client
 from harness import daemons
 from harness.agents import Agent, all_see, end
+from harness.processes import Processes
 from harness.waiting import Failed, eventually
 from station import Address
 
@@ -51,7 +52,7 @@ NOWHERE = "127.0.0.1:0"
 LOCAL_SERVICES = ("services", "service", "origin", "maintenance")
 INSTANCES = ("instances", "missing", "id", "name", "address", "port", "tags", "metadata", "weight",
              "host", "host_id", "labels", "status", "is_available")
-KEY_VERSIONS = ("at_ms", "is_deleted", "type", "value", "is_cut", "writer")
+KEY_VERSIONS = ("at_ms", "is_deleted", "type", "value", "is_cut", "writer", "is_after_gap")
 # Below these fields all others count.
 WHOLE = ("labels", "metadata", "service")
 
@@ -72,6 +73,7 @@ QUESTIONS: dict[str, tuple[str, ...]] = {
     f"{MAIN}/summary": ("is_on", "statements", "name", "sql", "epoch"),
     f"{MAIN}/aggregates": ("aggregates", "name", "definition", "function", "key", "sql", "columns",
                            "rows", "state", "contributors"),
+    f"{MAIN}/groups": ("groups", "name", "topic"),
     "/v1/tokens": ("tokens", "id", "name", "scopes", "overlays", "services", "created_at_ms"),
     f"{MAIN}/local-services": LOCAL_SERVICES,
     f"{KEPT}/local-services": LOCAL_SERVICES,
@@ -132,9 +134,11 @@ class Recorder:
             self.make_overlays(public.strip())
             self.write_map()
             self.write_flags()
+            self.miss_a_flag()
             self.write_records()
             self.register_services()
             self.register_as_with_consul()
+            self.define_groups()
             self.make_tokens()
             self.decide_for_all()
             self.note_history_of_flags()
@@ -217,11 +221,26 @@ class Recorder:
         self.wait_for(self.second, "flags/checkout", "flags/wiped")
         self.put("flags/checkout", {"value": "half"}, self.second)
 
+    def miss_a_flag(self) -> None:
+        """A write while the daemon is away leaves a gap in the history of its key."""
+        assert self.second is not None
+        self.put("flags/missed", {"value": "seen"})
+        self.wait_for(self.second, "flags/missed")
+        # It returns on another port, and finds the second by what it stores of it every 10 s.
+        eventually(lambda: self.call("GET", "/v1/info")["uptime_ms"] > 12_000, "12 s of age",
+                   seconds=20)
+        self.first.stop()
+        self.put("flags/missed", {"value": "while away"}, self.second)
+        self.first.start()
+        all_see({"first": self.first, "second": self.second})
+        eventually(lambda: "is_after_gap" in self.first.ask(
+            "GET", f"{MAIN}/state/flags%2Fmissed/history").text, "the history has a gap")
+
     def note_history_of_flags(self) -> None:
         self.put("flags/wiped", {"value": "after the wipe"})
         self.expected["key_history"] = {}
         for key, count in {"checkout": 3, "deleted": 2, "wiped": 1, "long": 2, "count": 2,
-                           "set": 2}.items():
+                           "set": 2, "missed": 2}.items():
             path = f"{MAIN}/state/flags%2F{key}/history"
             versions = only(self.call("GET", path)["versions"], KEY_VERSIONS)
             if len(versions) != count:
@@ -296,6 +315,20 @@ class Recorder:
             status = consul_answers.answer(self.first, f"PUT {path}", body)["status"]
             if status != 200:
                 raise Failed(f"Consul's PUT {path} with {body}: {status}")
+
+    def define_groups(self) -> None:
+        """A group outlasts its workers. Of two with the same name, one is retired."""
+        def figures(name: str) -> list[Any]:
+            return [group[name] for group in self.call("GET", f"{MAIN}/groups")["groups"]]
+
+        with Processes(GRAPEVINE_STATE=str(self.first.state)) as processes:
+            for topic in ("order.*", "retired.>"):
+                processes.launch("worker", daemons.BINARY, "work", topic, "mailers", "--overlay",
+                                 "main", "--", "true")
+            eventually(lambda: figures("workers") == [1, 1], processes.logs)
+        eventually(lambda: figures("workers") == [0, 0] and not any(figures("absent_hosts")),
+                   "the workers have left")
+        self.call("DELETE", f"{MAIN}/groups/mailers?topic=retired.%3E")
 
     def make_tokens(self) -> None:
         tokens = {}

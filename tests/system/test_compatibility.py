@@ -202,7 +202,8 @@ class Comparison(unittest.TestCase):
 
     def test_the_state_folder_of_each_release_is_there(self):
         self.assertLessEqual({"eab10b4", "3e04c9e", "8ca5e595", "f5f77582", "144d9d72", "b5d7f553",
-                              "4fff0c88", "22373ca7"}, {release.name for release in RELEASES})
+                              "4fff0c88", "22373ca7", "29226d91"},
+                             {release.name for release in RELEASES})
 
     def expect(self, find, reference, path, value, name, text):
         self.assertEqual(list(find(reference, reference)), [], "equal is equal")
