@@ -11,7 +11,7 @@
 #include "base/bytes.hpp"
 
 // Reads JSON without trusting its shape: a field that is missing or has another type is empty or
-// zero. For answers of older or newer daemons, and for values that any member can write. Requests
+// zero. For responses of daemons, and for values that any member can write. Requests
 // of users need errors instead, and are read by api/json.
 //
 // A module that includes this file links Boost::json; `base` itself does not.

@@ -16,8 +16,7 @@ namespace {
 constexpr std::uint8_t kFormat = 1;
 constexpr std::uint8_t kRestartingFlag = 1;
 constexpr std::uint8_t kLeftFlag = 2;
-constexpr std::uint8_t kNotesFlag =
-    4;  ///< Always set: 0.8.0 ignores the notes of a host without it.
+// The flag 4 is reserved, because stored entries have it.
 constexpr std::uint8_t kEphemeralFlag = 8;
 constexpr std::uint8_t kShuttingDownFlag = 16;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
@@ -122,7 +121,7 @@ void fields(auto& coder, Of<InstanceEntry> auto& entry) {
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
     auto flags = static_cast<std::uint8_t>((published.is_restarting ? kRestartingFlag : 0) |
-                                           (published.has_left ? kLeftFlag : 0) | kNotesFlag |
+                                           (published.has_left ? kLeftFlag : 0) |
                                            (published.is_ephemeral ? kEphemeralFlag : 0) |
                                            (published.is_shutting_down ? kShuttingDownFlag : 0));
     coder.fixed("services.flags", flags);

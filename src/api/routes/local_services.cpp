@@ -425,13 +425,9 @@ void maintain(Service& service, const CallPointer& call, const std::string& id, 
         return;
     }
     using enum control::ServiceAct;
-    // A running `service run` of 0.8.0 signals a stop so while it holds no connection. Delete this
-    // when 0.8.0 is no longer the previous release.
-    const bool is_stop = wanted && wanted->reason == "it is being stopped";
-    const auto act = is_stop ? replace : wanted && wanted->drain_ms ? ask_to_end : touch;
+    const auto act = wanted && wanted->drain_ms ? ask_to_end : touch;
     const auto meant = meant_by(service, *call, act);
     if (!meant) return;
-    if (is_stop) return meant->services->stop(id, control::kUnknownOwner, answer(call));
     meant->services->maintain(id, std::move(wanted), answer(call));
 }
 void handle_maintain(Service& service, const CallPointer& call) {

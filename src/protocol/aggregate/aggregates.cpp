@@ -93,7 +93,7 @@ Outcome<void> check_question(Method method, Step::Of of, const std::string& key)
     return {};
 }
 
-/// Older members send any number, and no step may carry an infinite sum of them.
+/// A member can send any number, and no step may carry an infinite sum of them.
 bool could_overflow(const Step& step) {
     constexpr double kAddendMax = 1e250;  // Far from kAggregateNumberMax squared, and from 1e308.
     return step.method != Method::extrema && std::ranges::any_of(step.values, [](double value) {

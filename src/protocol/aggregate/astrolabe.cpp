@@ -44,8 +44,7 @@ bool Astrolabe::is_over(Instant now, std::size_t level, const ZoneRow& row) cons
 /// Issues our own row again. Its time grows even if the clock does not.
 void Astrolabe::issue(Instant now) {
     last_issue_ = std::max(last_issue_ + 1, clock(now));
-    // The two times always differ: 0.8.0 has no quiet round beside a row with equal ones.
-    if (std::exchange(is_changed_, false)) last_change_ = last_issue_++;
+    if (std::exchange(is_changed_, false)) last_change_ = last_issue_;
     rounds_until_refresh_ = config_.refresh_rounds;
     ZoneRow row{own_name(depth()), {last_issue_, last_change_}, attributes_, 1, {self_}};
     at(depth())[row.name] = std::make_shared<const ZoneRow>(row);
