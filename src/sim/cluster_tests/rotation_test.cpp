@@ -272,19 +272,27 @@ TEST(Rotations, outlive_restarts_and_outrank_the_configured_key) {
 
 TEST(Rotations, a_newcomer_with_the_old_key_gets_the_new_one_at_any_stage) {
     for_each_seed(20, [](std::uint64_t seed) {
-        World world(world_config(8, protocol::Profile::fast, seed));
-        for (HostIndex host = 0; host < 7; ++host) world.start(host);
-        world.run_for(5s);
-        ASSERT_TRUE(world.rotate_keys(0));
-        world.run_for(between(world.random(), 0ms, 1s));
-        world.start(7);
-        // The old key must still be there when the newcomer's first datagram arrives.
-        world.run_for(2ms);
-        const bool is_in_time = world.overlay(1).admin().rotation().ring().size() == 2;
-        world.run_for(40s);
-        if (!is_in_time) return;
-        EXPECT_EQ(world.why_not_converged(), "");
-        EXPECT_TRUE(is_rotated(world));
+        // Each seed is judged: after a start that is too late, it is tried with an earlier one.
+        Random random(seed);
+        for (Duration delay = between(random, 0ms, 1s);; delay /= 2) {
+            World world(world_config(8, protocol::Profile::fast, seed));
+            for (HostIndex host = 0; host < 7; ++host) world.start(host);
+            world.run_for(5s);
+            ASSERT_TRUE(world.rotate_keys(0));
+            world.run_for(delay);
+            world.start(7);
+            // The old key must still be there when the newcomer's first datagram arrives.
+            world.run_for(2ms);
+            if (const auto& ring = world.overlay(1).admin().rotation().ring();
+                std::ranges::count(ring, KeyId(1), &crypto::OverlayKey::id) == 0) {
+                ASSERT_GT(delay, Duration::zero());
+                continue;
+            }
+            world.run_for(40s);
+            EXPECT_EQ(world.why_not_converged(), "");
+            EXPECT_TRUE(is_rotated(world));
+            return;
+        }
     });
 }
 
