@@ -77,7 +77,7 @@ skip_if_unchanged() {
     rm -f "$LOG_FOLDER/$STEP.passed"
 }
 
-# Reads names of files, and prints their hashes and which are executable. Git lists deleted ones too.
+# Reads names of files, and prints their hashes and which are executable. Some may be deleted.
 describe_files() {
     local file present=()
     while IFS= read -r file; do
