@@ -34,7 +34,7 @@ function(grapevine_product_units)
     # optimized CLI11, with which each command declares all flags at its start.
     grapevine_unit(events FLAGS ${GRAPEVINE_QUICK_FLAGS} OF
       "runtime/(asio_impl|clock|loop|net/(udp_|dns_server|socket_))"
-      "daemon/(dns_listener|pump/(pump|event_|feed_|group_requests|publish_queue))"
+      "daemon/(dns_listener|pump/(pump|event_|feed_|group_requests|job_storage|publish_queue))"
       "api/(routes/batches|streams/(feed|stream_items)|sessions/session_subscription)"
       cli/command.cpp)
     grapevine_unit(shell OF .)

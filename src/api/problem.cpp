@@ -56,6 +56,8 @@ ProblemKind kind_of(const Refusal& refusal) {
             return Kind::unavailable;
         case Refusal::Code::busy:
             return Kind::busy;
+        case Refusal::Code::unknown_outcome:
+            return Kind::unknown_outcome;
         case Refusal::Code::internal:
             return Kind::internal;
     }

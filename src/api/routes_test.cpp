@@ -112,6 +112,7 @@ const std::vector<Example> kExamples = {
     {"putWorker", "/v1/overlays/a/sessions/ID/workers/1", R"({"topic":"t","group":"mailers"})"},
     {"answerJobs", "/v1/overlays/a/sessions/ID/workers/1/answers", R"({"done":[]})"},
     {"listGroups", "/v1/overlays/a/groups", ""},
+    {"declareGroup", "/v1/overlays/a/groups/mailers", R"({"topic":"order.*","from_now":true})"},
     {"retireGroup", "/v1/overlays/a/groups/mailers", ""},
     {"erasePart", "/v1/overlays/a/sessions/ID/parts/1", ""},
     {"runSql", "/v1/overlays/a/sql", R"({"sql":"select 1"})"},

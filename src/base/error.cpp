@@ -22,9 +22,9 @@ std::string describe(const Error& error) {
 }
 
 std::string_view to_string(Refusal::Code code) {
-    constexpr std::array<std::string_view, 8> kNames = {"invalid",   "not found",     "conflict",
-                                                        "forbidden", "over limit",    "unavailable",
-                                                        "busy",      "internal error"};
+    constexpr std::array<std::string_view, 9> kNames = {
+        "invalid",     "not found", "conflict",       "forbidden",      "over limit",
+        "unavailable", "busy",      "internal error", "unknown outcome"};
     return kNames[std::to_underlying(code)];
 }
 

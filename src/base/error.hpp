@@ -43,14 +43,15 @@ using Result = std::expected<T, Error>;
 /// and requests; never used for datagrams, because it allocates memory.
 struct [[nodiscard]] Refusal {
     enum class Code : std::uint8_t {
-        invalid,      ///< The input breaks a rule; `message` names the rule and the value.
-        not_found,    ///< It names something that does not exist here.
-        conflict,     ///< It conflicts with the current state (name taken, port in use).
-        forbidden,    ///< The caller has no permission.
-        over_limit,   ///< A named limit is reached.
-        unavailable,  ///< Not possible now: shutting down, disk full, peer not reachable.
-        busy,         ///< Too many requests: try again after `retry_seconds`, or ask for less.
-        internal,     ///< The operating system or a library failed; not the caller's fault.
+        invalid,          ///< The input breaks a rule; `message` names the rule and the value.
+        not_found,        ///< It names something that does not exist here.
+        conflict,         ///< It conflicts with the current state (name taken, port in use).
+        forbidden,        ///< The caller has no permission.
+        over_limit,       ///< A named limit is reached.
+        unavailable,      ///< Not possible now: shutting down, disk full, peer not reachable.
+        busy,             ///< Too many requests: try again after `retry_seconds`, or ask for less.
+        internal,         ///< The operating system or a library failed; not the caller's fault.
+        unknown_outcome,  ///< The request may have had its effect, which a retry would repeat.
     };
     Code code = Code::invalid;
     std::string message;  ///< What is wrong: "port 9471 is in use by another process".

@@ -86,13 +86,19 @@ enum class Mutant : std::uint8_t {
     inherit_at_once,       ///< Groups: take the jobs of a host as soon as it is gone.
     begin_unsynced,        ///< Groups: a new owner begins jobs without asking the others.
     keep_jobs_at_stop,     ///< Groups: a clean stop hands nothing over.
-    old_reforward,         ///< Old protocol: pass messages of one daemon on to the others.
-    old_ask_for_events,    ///< Old protocol: subscribe to member events at other daemons.
-    old_forget_ids,        ///< Old protocol: every copy of a message is a new message.
-    old_believe_hearsay,   ///< Old protocol: read the times of others on the sender's clock.
-    old_ask_nobody,        ///< Old protocol: do not probe silent members.
-    old_serve_the_gone,    ///< Old protocol: keep sending to removed members.
-    old_answer_any_flood,  ///< Old protocol: no rate limit per host.
+    accept_before_commit,  ///< Groups: a publisher does not wait for the disk.
+    ignore_failed_commit,  ///< Groups: the jobs of a failed commit count as stored.
+    accept_without_standby,   ///< Groups: an ephemeral publisher waits for no other disk.
+    free_unstored_job,        ///< Groups: full memory frees jobs that wait for the disk.
+    stop_without_state,       ///< Groups: a clean stop does not store which jobs are finished.
+    ignore_finished_streams,  ///< Groups: a returning host does not ask the shared map.
+    old_reforward,            ///< Old protocol: pass messages of one daemon on to the others.
+    old_ask_for_events,       ///< Old protocol: subscribe to member events at other daemons.
+    old_forget_ids,           ///< Old protocol: every copy of a message is a new message.
+    old_believe_hearsay,      ///< Old protocol: read the times of others on the sender's clock.
+    old_ask_nobody,           ///< Old protocol: do not probe silent members.
+    old_serve_the_gone,       ///< Old protocol: keep sending to removed members.
+    old_answer_any_flood,     ///< Old protocol: no rate limit per host.
     count_,
 };
 

@@ -89,10 +89,10 @@ Attempt<void> LinePublisher::flush() {
 }
 
 Attempt<void> LinePublisher::post(ByteView body, std::size_t count) {
-    // By then a daemon has restarted, or no longer waits for a slow member.
+    // By then a daemon has restarted. A busy one is waited for without a limit.
     constexpr std::chrono::seconds kLinesPatience(60);
     constexpr std::chrono::milliseconds kLinesPause(200);
-    const auto end = std::chrono::steady_clock::now() + kLinesPatience;
+    auto end = std::chrono::steady_clock::now() + kLinesPatience;
     for (;; std::this_thread::sleep_for(kLinesPause)) {
         // A proxy's error does not show whether it has passed a request on, so a harmless one goes
         // first.
@@ -104,10 +104,13 @@ Attempt<void> LinePublisher::post(ByteView body, std::size_t count) {
                 remote_.send_bytes("POST", "/batches", as_text(body), "application/octet-stream");
             if (answer) break;
             const Failure& failure = answer.error();
-            if (failure.is_in_doubt) in_doubt_ = count;
+            if (failure.is_in_doubt || failure.problem.ends_with(":unknown-outcome"))
+                in_doubt_ = count;
             const bool is_away = failure.problem.ends_with(":unavailable") ||
                                  (failure.code == ExitCode::unreachable && !failure.is_in_doubt);
-            may_pass = failure.problem.ends_with(":busy") || (may_pass && is_away);
+            const bool is_busy = failure.problem.ends_with(":busy");
+            if (is_busy) end = std::chrono::steady_clock::now() + kLinesPatience;
+            may_pass = is_busy || (may_pass && is_away);
         }
         if (!may_pass || std::chrono::steady_clock::now() >= end)
             return std::unexpected(answer.error());

@@ -23,6 +23,11 @@ struct WorkerSpec {
     std::vector<EventId> running{};  ///< The jobs that it has from an earlier session.
 };
 
+struct GroupDeclaration {
+    std::string topic;
+    bool is_from_now = false;  ///< A new group takes no retained event.
+};
+
 struct Job {
     EventId id;
     std::uint32_t attempt = 1;
@@ -61,8 +66,9 @@ struct GroupView {
     std::uint64_t failing = 0;
     std::uint64_t failures_max = 0;
     std::uint64_t bytes = 0;
-    std::uint64_t bytes_max = 0;
-    std::uint64_t done = 0;  ///< This and the next two count on this daemon only.
+    std::uint64_t own_bytes = 0;  ///< The part of `bytes` that this host has published.
+    std::uint64_t bytes_max = 0;  ///< The limit of `own_bytes`.
+    std::uint64_t done = 0;       ///< This and the next two count on this daemon only.
     std::uint64_t failed = 0;
     std::uint64_t dropped = 0;
     bool is_established = false;
@@ -80,6 +86,8 @@ public:
     virtual Outcome<void> answer_jobs(std::uint64_t worker, const JobAnswers& answers) = 0;
     virtual void end_worker(std::uint64_t worker, WorkerEnd end) = 0;
     [[nodiscard]] virtual std::vector<GroupView> list_groups() const = 0;
+    virtual Outcome<GroupView> declare_group(const std::string& name,
+                                             const GroupDeclaration& wanted) = 0;
     /// Removes the groups with this name, or the one with this topic too. Returns them as they
     /// were.
     virtual Outcome<std::vector<GroupView>> retire_groups(

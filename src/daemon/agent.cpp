@@ -55,7 +55,8 @@ namespace {
 /// Two arenas: one per busy thread. The default of eight per core wastes megabytes.
 constexpr int kMallocArenasMax = 2;
 constexpr Duration kTimeLookInterval = std::chrono::seconds(1);
-constexpr Duration kStopMax = OverlayPump::kHandOverMax + std::chrono::seconds(3);
+constexpr Duration kStopMax =
+    OverlayPump::kHandOverMax + OverlayPump::kStoreJobsMax + std::chrono::seconds(3);
 /// After this time the process ends even if its threads still wait, for instance for a dead mount.
 constexpr unsigned kEndMaxSeconds = 15;
 constexpr Duration kReadyRetry = std::chrono::milliseconds(100);
@@ -177,7 +178,10 @@ public:
 
     /// Returns the exit code, or why the API could not be opened.
     Outcome<int> run() {
-        loop_.on_signal({SIGTERM, SIGINT}, [this](int) { stop(0); });
+        // A script and its supervisor may both send SIGTERM. Ending at once would repeat jobs.
+        loop_.on_signal({SIGTERM, SIGINT}, [this](int number) {
+            if (number == SIGINT || !std::exchange(has_sigterm_, true)) stop(0);
+        });
         // The service manager sends this before SIGTERM if the whole machine shuts down.
         loop_.on_signal({SIGPWR}, [this](int) {
             runtime::log::info("agent", "the machine shuts down");
@@ -196,8 +200,9 @@ public:
         watch_time();
         host_.start([this](const std::vector<Refusal>& refusals) { on_started(refusals); });
         loop_.run(meter_);
-        // The loop no longer handles signals: from here on a signal ends the process at once.
-        for (const int number : {SIGTERM, SIGINT}) ::signal(number, [](int) { ::_exit(1); });
+        // The loop no longer handles signals: from here on Ctrl-C ends the process at once.
+        ::signal(SIGTERM, SIG_IGN);
+        ::signal(SIGINT, [](int) { ::_exit(1); });
         withdraw_run_file(config_.state_folder);
         return exit_code_;
     }
@@ -635,6 +640,7 @@ private:
     std::optional<runtime::Timer> time_timer_;
     bool has_socket_ = false;
     bool is_stopping_ = false;
+    bool has_sigterm_ = false;
     int exit_code_ = 0;
 };
 

@@ -195,6 +195,8 @@ std::optional<service::StoredInstance> parse_old_service(const storage::Entry& e
 
 Outcome<void> migrate(runtime::Store& store) {
     if (store.is_current()) return {};
+    // Schema 3 changes no row. It keeps 0.9.0 from starting without the stored jobs.
+    if (store.schema() == 2) return store.migrate({});
     const std::vector<std::string> buckets = GV_TRY(store.buckets());
     storage::Batch batch;
     std::set<std::string> serving = overlays_in(buckets, kOldServicesPrefix);

@@ -159,7 +159,7 @@ TEST_F(MigrationTest, it_keeps_a_private_copy_and_runs_once) {
     namespace fs = std::filesystem;
     add_json_row("web-1");
     migrate_old();
-    const fs::path copy = folder.path() / "state.db.before-2";
+    const fs::path copy = folder.path() / "state.db.before-3";
     EXPECT_EQ(fs::status(copy).permissions(), fs::perms::owner_read | fs::perms::owner_write);
     const auto back = runtime::TemporaryDirectory::make("gv-migrate").value();
     fs::rename(copy, back.path() / "state.db");

@@ -20,22 +20,22 @@ std::string job_id_text(const protocol::EventKey& job) {
 /// `unmet_hosts` count as absent from every group, because only their records say otherwise.
 control::GroupView view_of(const protocol::Node& node, Instant now, wire::GroupId id,
                            const std::vector<std::string>& unmet_hosts) {
-    const protocol::Groups::Entry& entry = node.groups().all().at(id);
-    const protocol::Group& group = *entry.group;
+    const protocol::Group& group = *node.groups().all().at(id);
     const protocol::Group::Status status = group.status(now);
-    control::GroupView view{.name = group.definition().name,
-                            .topic = group.definition().pattern,
+    control::GroupView view{.name = group.terms().name,
+                            .topic = group.terms().pattern,
                             .absent_hosts = unmet_hosts,
                             .waiting = status.waiting,
                             .running = status.running,
                             .failing = status.failing,
                             .failures_max = status.failures_max,
                             .bytes = status.bytes,
-                            .bytes_max = status.bytes_max,
+                            .own_bytes = group.limit().own_bytes(),
+                            .bytes_max = group.limit().bytes_max(now),
                             .done = status.counters.done,
                             .failed = status.counters.failed,
-                            .dropped = status.counters.dropped,
-                            .is_established = entry.is_established,
+                            .dropped = status.dropped,
+                            .is_established = group.terms().is_established,
                             .is_catching_up = status.is_catching_up};
     if (status.oldest) {
         const auto now_ms = static_cast<std::int64_t>(node.moment(now).unix_ms);
@@ -83,42 +83,58 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
     using enum control::ConditionKind;
     const protocol::Groups& groups = overlay.node().groups();
     const std::set<wire::GroupId> had_backlog = std::exchange(with_backlog_, {});
-    for (const auto& [id, entry] : groups.all()) {
-        const protocol::Group::Definition& group = entry.group->definition();
-        const protocol::Group::Status status = entry.group->status(now);
+    for (const auto& [id, each] : groups.all()) {
+        const protocol::GroupTerms& group = each->terms();
+        const protocol::BacklogLimit& limit = each->limit();
+        const protocol::Group::Status status = each->status(now);
         const auto add = [&](control::ConditionKind kind, std::string_view what, std::string cure) {
             present.emplace_back(kind, control::ConditionPlace{overlay.settings().name, group.name},
                                  fmt::format("group '{}' {}", group.name, what), std::move(cure));
-            if (!entry.is_established) present.back().severity = control::Severity::warning;
+            if (!group.is_established && kind != group_backlog)
+                present.back().severity = control::Severity::warning;
         };
-        if (status.waiting > 0 && now >= status.had_workers_at + kWorkersAwayMax) {
+        const std::string retire = "grapevine retire --group " + group.name;
+        if (status.waiting > 0 && now >= each->hosts().had_workers_at() + kWorkersAwayMax) {
             add(group_without_workers, "has waiting jobs, and no worker",
-                "start a worker, or discard its jobs with: grapevine retire --group " + group.name);
+                "start a worker, or discard its jobs with: " + retire);
         }
-        if (status.bytes > status.bytes_max / (had_backlog.contains(id) ? 3 : 2)) {
+        const auto obstacle = limit.obstacle(now);
+        if (obstacle && now < status.refused_at + control::kLossWarningTime) {
             with_backlog_.insert(id);
-            add(group_backlog, "has a backlog that has filled half of its memory",
-                "start more workers, or raise retention_bytes; a full group drops its oldest jobs");
+            add(group_backlog, "has no room on this host, so its publishers are refused",
+                obstacle->cure);
+        } else if (limit.own_bytes() > limit.bytes_max(now) / (had_backlog.contains(id) ? 3 : 2)) {
+            with_backlog_.insert(id);
+            add(group_backlog, "has a backlog that has filled half of its room on this host",
+                "start more workers, free disk space or raise backlog_bytes, or discard its jobs "
+                "with: " +
+                    retire);
         }
         if (now < status.dropped_at + control::kLossWarningTime) {
-            add(group_dropping, "is full, and has dropped its oldest jobs",
-                "start more workers, or raise retention_bytes. `grapevine groups` on this host "
-                "counts them. This ends seven minutes after the last drop");
+            add(group_dropping, "is full and has no worker, so it takes no more jobs",
+                "start a worker, or discard its jobs with: " + retire);
         }
         if (status.failures_max >= kFailuresOfWarning) {
             add(group_job_failing,
                 fmt::format("has a job that keeps failing: {}", job_id_text(status.most_failed)),
                 "read the log of a worker; to give the job up, let the worker return normally");
         }
-        for (const auto& [job, lease] : entry.group->workers().leases()) {
+        for (const auto& [job, lease] : each->workers().leases()) {
             if (now < lease.since + kSlowJobTime) continue;
             add(group_job_slow,
                 fmt::format("has a job that has run for over an hour: {}", job_id_text(job)),
                 "if the worker hangs, restart it, and give it a timeout");
             break;
         }
-        if (const auto obstacle = groups.find_obstacle(group.pattern))
-            add(group_impaired, "can miss jobs: " + obstacle->message, obstacle->cure);
+        if (const auto overlap = groups.find_obstacle(group.pattern)) {
+            add(group_impaired, "can miss jobs: " + overlap->message, overlap->cure);
+        } else if (const auto failure = groups.disk().failure(now)) {
+            add(group_impaired, "cannot store jobs on this host: " + failure->message,
+                failure->cure);
+        } else if (status.has_unreadable) {
+            add(group_impaired, "has jobs that this host cannot read from its disk",
+                "check the disk, and restart the daemon, which then fetches them from other hosts");
+        }
     }
 }
 

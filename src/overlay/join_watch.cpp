@@ -93,7 +93,7 @@ std::optional<control::Condition> find_alone(Instant now, const Overlay& overlay
     // All hosts may have the same list, so this daemon is in it by mistake only if no other is.
     const auto is_self = [](const SeedReport& report) { return report.result == "self"; };
     // For an ephemeral host it is no mistake: its group has one replica.
-    if (overlay.settings().is_ephemeral || !std::ranges::all_of(reports, is_self))
+    if (overlay.settings().jobs.is_ephemeral || !std::ranges::all_of(reports, is_self))
         std::erase_if(reports, is_self);
     for (const SeedReport& report : reports) {
         if (texts.size() == kNamedMax) break;

@@ -64,7 +64,7 @@ wire::MemberRecord first_record(const Settings& settings, const crypto::Identity
     record.incarnation = start.image.incarnation.next();
     record.boot = start.boot;
     record.protocol_min = native::kProtocolMin;
-    record.protocol_max = wire::kGroupsProtocol;
+    record.protocol_max = wire::kStoredJobsProtocol;
     record.addresses = settings.addresses;
     record.name = settings.member_name;
     record.labels = settings.labels;
@@ -122,6 +122,8 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
                         start.state.cells, start.state.damaged_ids);
     cached_peers_ = start.image.peers;
     node_.bus().restore_streams(start.now, start.image.streams, start.image.peers.size());
+    node_.restore_jobs(settings_.jobs, std::move(start.jobs),
+                       !start.image.peers.empty() || !settings_.seeds.empty());
     if (!start.state.stray_rows.empty())
         persist(storage::erase_stray_rows(settings_.name, start.state));
     if (!start.image.has_identity) {

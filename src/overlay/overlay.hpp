@@ -126,12 +126,13 @@ public:
     using FeedOutrun = protocol::FeedOutrun;
     using Ruled = Gates::Ruled;
     using Sponsored = Gates::Sponsored;
-    using Action = std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged,
-                                ViewSettled, RecordChanged, EventDelivered, EventGap, Announce,
-                                LiarFound, Gathered, PathChanged, Answered, Asked, Estimated,
-                                StateChanged, StateReloaded, CopyWanted, KeysChanged, ConfigChanged,
-                                Ruled, Sponsored, EventMark, OpenConnection, SendOnConnection,
-                                CloseConnection, FeedOutrun, protocol::Assignment>;
+    using Action =
+        std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
+                     RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
+                     PathChanged, Answered, Asked, Estimated, StateChanged, StateReloaded,
+                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored, EventMark,
+                     OpenConnection, SendOnConnection, CloseConnection, FeedOutrun,
+                     protocol::Assignment, protocol::CommitJobs, protocol::ReadJobs>;
 
     struct Counters {
         std::uint64_t datagrams_received = 0;

@@ -16,6 +16,7 @@
 #include "crypto/identity.hpp"
 #include "crypto/key_ring.hpp"
 #include "protocol/aggregate/zone_bodies.hpp"
+#include "protocol/groups/job_disk.hpp"
 #include "protocol/membership/config.hpp"
 #include "storage/overlay_image.hpp"
 #include "storage/state_image.hpp"
@@ -60,8 +61,8 @@ struct Settings {
     std::vector<std::string> subscriber_topics;
     /// The driver opens and accepts the connections of feeds (protocol/feeds/feed_connection.hpp).
     bool has_feeds = false;
-    /// This host is in a group that scales by itself, so it may be the only one.
-    bool is_ephemeral = false;
+    /// An ephemeral host is in a group that scales by itself, so it may be the only one.
+    protocol::JobSettings jobs;
     /// The driver writes later, and calls `Overlay::written`. Otherwise a write has happened before
     /// the next input.
     bool is_written_later = false;
@@ -77,6 +78,7 @@ struct Start {
     storage::OverlayImage image;                    ///< As loaded; empty at the first start.
     storage::StateImage state;                      ///< The shared map, as loaded.
     std::vector<storage::Entry> admission;          ///< All of admission::bucket_of.
+    protocol::JobImage jobs;                        ///< The job store, as loaded.
     std::array<std::uint8_t, 32> fresh_identity{};  ///< Used and stored if the image has none.
     Boot boot;                                      ///< 64 random bits.
     std::array<std::uint8_t, 32> cookie_secret{};   ///< Random.

@@ -45,7 +45,7 @@ int rank_of(const wire::Section& section) {
             []<OneOf<wire::Question, wire::AnswerPart, wire::StateHello, wire::AggregateStep> T>(
                 const T&) { return 4; },
             []<OneOf<wire::StateRanges, wire::StateWant, wire::StateCells, wire::JobNote,
-                     wire::JobRequest, wire::JobPart>
+                     wire::JobRequest, wire::JobPart, wire::JobBacklog, wire::JobStored>
                    T>(const T&) { return 5; },
         },
         section);
@@ -129,7 +129,7 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       aggregates_(
           self.member, membership_, config.rumor_interval,
           [this](std::string_view key) { return own_number(key); }, mix64(seed + 1)),
-      groups_({membership_, bus_, packer_, config_}, records_, state_, clock_, mix64(seed + 3)),
+      groups_(membership_, bus_, packer_, config_, records_, state_, clock_, mix64(seed + 3)),
       born_as_(self.incarnation),
       next_reconnect_(Instant{} + config.reconnect_interval) {
     sync_.refresh_entry(self.member);
@@ -374,8 +374,8 @@ Outcome<std::vector<Node::Published>> Node::publish_batch(Instant now, WallTime 
 
 // Members drop events that are dated before a wipe, even if the clock of that wipe was ahead.
 WallTime Node::date_of_event(WallTime wall) const {
-    return std::max(WallTime{wall.unix_ms + clock_.clocks().correction_ms()},
-                    wall_of(notices_.wiped_before(kEventsPart)));
+    return std::max({WallTime{wall.unix_ms + clock_.clocks().correction_ms()},
+                     wall_of(notices_.wiped_before(kEventsPart)), groups_.earliest_date()});
 }
 
 // -- One section at a time --
@@ -441,9 +441,9 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
             [&]<OneOf<wire::StateHello, wire::StateRanges, wire::StateWant, wire::StateCells> T>(
                 const T& part) { state_.handle(moment(now), from, part); },
             [&](const wire::NoticeDigest& digest) { sync_.handle_notices(from, digest); },
-            [&]<OneOf<wire::JobNote, wire::JobRequest, wire::JobPart> T>(const T& message) {
-                groups_.handle(now, from, message);
-            },
+            [&]<OneOf<wire::JobNote, wire::JobRequest, wire::JobPart, wire::JobBacklog,
+                      wire::JobStored>
+                    T>(const T& message) { groups_.handle(now, from, message); },
             [&](const wire::AggregateStep& step) { aggregates_.handle(now, from, step); },
             [&]<OneOf<wire::EventFragment, wire::EventFrontier, wire::EventRequest, wire::EventLink,
                       wire::EventPressure, wire::EventFeedback, wire::EventPull>

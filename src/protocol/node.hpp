@@ -95,7 +95,7 @@ public:
                      Settled, RecordChanged, Deliver, Gap, Gathered, PathChanged, Answered, Asked,
                      Estimated, PersistState, StateChanged, StateReloaded, WantCopy, PersistNotice,
                      NoticeTaken, PersistStreams, StreamMark, OpenConnection, SendOnConnection,
-                     CloseConnection, FeedOutrun, Assignment>;
+                     CloseConnection, FeedOutrun, Assignment, CommitJobs, ReadJobs>;
 
     struct Counters {
         std::uint64_t sections_received = 0;
@@ -120,6 +120,10 @@ public:
     void restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells,
                        const std::vector<std::string>& damaged_ids);
     void restore_cell(const Bytes& cell);
+    /// See `Groups::restore`.
+    void restore_jobs(const JobSettings& settings, JobImage image, bool expects_peers) {
+        groups_.restore(settings, std::move(image), expects_peers);
+    }
 
     /// The layer below has authenticated `from`; `packet` has passed the decoder.
     void receive(Instant now, MemberId from, const wire::Packet& packet);

@@ -238,7 +238,7 @@ void Node::finish(Instant now) {
 void Node::finish_events(Instant now) {
     settle(now);
     groups_.settle(now);
-    while (auto job = groups_.poll()) outbox_.push(*std::move(job));
+    drain(groups_, [&](auto& action) { outbox_.push(std::move(action)); });
     const bool is_anybody_in_doubt = membership_.suspect_count() > 0 || detector_->is_confirming();
     telling_.advance(now, is_anybody_in_doubt, [this] {
         return Settled{membership_.alive_count(), membership_.fingerprint()};

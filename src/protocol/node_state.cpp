@@ -65,7 +65,7 @@ bool Node::settle_state(Instant now) {
                         if (clock_.zero_us() != 0) clock_.clocks().doubt(now, ahead.from);
                     },
                     [&](SharedMap::Changed& changed) {
-                        if (std::ranges::any_of(changed.keys, Groups::is_own_key))
+                        if (std::ranges::any_of(changed.keys, GroupDefinitions::is_own_key))
                             groups_.read_definitions(now);
                         outbox_.push(std::move(changed));
                     },

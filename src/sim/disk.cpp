@@ -36,6 +36,22 @@ std::vector<storage::Entry> Disk::read(const std::string& bucket) const {
     return entries;
 }
 
+std::vector<storage::Entry> Disk::read(const std::string& bucket, const std::string& first,
+                                       const std::string& last) const {
+    std::vector<storage::Entry> entries;
+    const auto found = current_.find(bucket);
+    if (found == current_.end()) return entries;
+    for (auto row = found->second.lower_bound(first);
+         row != found->second.end() && row->first <= last; ++row)
+        entries.push_back({row->first, row->second});
+    return entries;
+}
+
+void Disk::write_through(const storage::Write& change) {
+    write(current_, change);
+    write(durable_, change);
+}
+
 void Disk::crash(Crash crash, Random& random) {
     if (crash == Crash::process) return;
     if (crash == Crash::disk_lost) return restore({});

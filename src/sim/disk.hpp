@@ -21,6 +21,7 @@ enum class Crash : std::uint8_t {
 struct DiskFaults {
     Duration delay_max{};  ///< Each write takes a random time below this.
     bool is_full = false;
+    std::uint64_t size_bytes = UINT64_MAX;  ///< The room for jobs.
 };
 
 /// The store of one host: what was written, and what of it would survive the loss of power. Writes
@@ -34,7 +35,14 @@ public:
     /// Takes effect at once for readers; survives power loss at once only if it is flushed.
     void apply(const storage::Batch& batch);
 
+    /// A flushed write to another file, which leaves the earlier batches as they are.
+    void write_through(const storage::Write& change);
+
     [[nodiscard]] std::vector<storage::Entry> read(const std::string& bucket) const;
+    /// The entries from the key `first` to the key `last`.
+    [[nodiscard]] std::vector<storage::Entry> read(const std::string& bucket,
+                                                   const std::string& first,
+                                                   const std::string& last) const;
 
     /// Of the batches that were not flushed, a first part survives the loss of power. `random`
     /// decides how many.

@@ -7,6 +7,7 @@
 
 #include "overlay/peers/record_cache.hpp"
 #include "sim/dice.hpp"
+#include "sim/job_store.hpp"
 #include "sim/write_driver.hpp"
 #include "storage/overlay_image.hpp"
 
@@ -159,6 +160,7 @@ void World::start(HostIndex index, Identity identity) {
     start.state = storage::load_state(host.disk.read(storage::state_bucket_of(kOverlayName)),
                                       host.disk.read(storage::horizon_bucket_of(kOverlayName)));
     start.admission = host.disk.read(admission::bucket_of(kOverlayName));
+    start.jobs = JobStore::load(host.disk);
     start.fresh_identity = random_bytes<32>(births_);
     start.boot = Boot(births_.next());
     start.cookie_secret = random_bytes<32>(births_);
@@ -189,6 +191,7 @@ void World::start(HostIndex index, Identity identity) {
             std::make_unique<WriteDriver>(*this, index, std::string(kOverlayName), on_released);
         if (start.image.has_identity) writes(index).let_first_writes_fail();
     }
+    host.job_store = std::make_unique<JobStore>(*this, index);
     host.overlay =
         std::make_unique<overlay::Overlay>(settings_for(index), std::move(start), records_);
     host.member = membership(index).self();
@@ -219,6 +222,7 @@ void World::kill(HostIndex index, Crash crash) {
     // Its disk is then behind what it knew, like a backup.
     if (host.write_driver && !writes(index).is_confirmed()) checkers_.restored(index);
     host.write_driver.reset();
+    std::exchange(host.job_store, nullptr)->crash(crash);
     host.overlay.reset();
     connections_.process_ended(index, crash == Crash::process);
     host.asked.clear();
@@ -469,6 +473,10 @@ void World::execute(HostIndex index, overlay::Overlay::Action action) {
     if (const auto* persist = std::get_if<Overlay::Persist>(&action)) {
         if (config_.is_written_later) return writes(index).write(persist->batch);
         if (config_.has_disks) hosts_[index].disk.apply(persist->batch);
+    } else if (auto* commit = std::get_if<protocol::CommitJobs>(&action)) {
+        hosts_[index].job_store->perform(std::move(*commit));
+    } else if (auto* read = std::get_if<protocol::ReadJobs>(&action)) {
+        hosts_[index].job_store->perform(std::move(*read));
     } else if (const auto* resolve_action = std::get_if<Overlay::Resolve>(&action)) {
         resolve(index, resolve_action->name);
     } else if (auto* gathered = std::get_if<Overlay::Gathered>(&action)) {

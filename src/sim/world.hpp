@@ -34,6 +34,7 @@
 // on every machine, compiler and optimisation level.
 namespace grapevine::sim {
 
+class JobStore;
 class WriteDriver;
 
 struct WorldConfig {
@@ -296,6 +297,7 @@ private:
         Disk disk;
         DiskFaults disk_faults;
         std::unique_ptr<WriteDriver> write_driver;
+        std::unique_ptr<JobStore> job_store;
         std::optional<Disk::Image> copy;
         MemberId member;
         std::array<std::uint8_t, 32> boot_key{};

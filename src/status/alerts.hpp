@@ -45,7 +45,6 @@ public:
 
     /// When `follow` may have another result for the same input.
     [[nodiscard]] Instant deadline() const { return deadline_; }
-    /// Leaves out the alerts of groups: see `is_storable`.
     [[nodiscard]] std::vector<StoredAlert> stored() const;
     void check_invariants() const;
 

@@ -33,10 +33,11 @@ struct StoredAlert {
     friend bool operator==(const StoredAlert&, const StoredAlert&) = default;
 };
 
-/// Whether a StoredAlert can have this kind. Release 0.8.0 refuses a row with any other.
+/// Whether a StoredAlert can have this kind: the critical ones.
 [[nodiscard]] constexpr bool is_storable(control::AlertKind kind) {
     using enum control::AlertKind;
-    return kind == service_down || kind == service_short || kind == partition;
+    return kind == service_down || kind == service_short || kind == partition ||
+           kind == group_at_risk;
 }
 
 /// The history of one overlay: its entries in the order in which they were recorded, at most

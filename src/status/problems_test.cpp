@@ -1145,17 +1145,13 @@ TEST_F(GroupAlertsTest, a_daemon_that_catches_up_raises_none) {
     EXPECT_EQ(pages, Texts{"+group_at_risk:mail"});
 }
 
-TEST_F(GroupAlertsTest, a_restarted_daemon_lists_the_alert_at_once_and_raises_it_after_a_minute) {
+TEST_F(GroupAlertsTest, a_restarted_daemon_raises_the_alert_at_once) {
     report(2, group_backlog);
     pass(400);
-    EXPECT_TRUE(alerts.stored().empty()) << "0.8.0 would refuse the row";
+    EXPECT_EQ(alerts.stored().size(), 1U);
     const control::ProblemView open = shown.problems.at(0);
     restart();
     incidents.resume(now_ms, open.id, "", open.since_ms);
-    pass(60);
-    // Prometheus and the webhook keep an alert open while it is listed.
-    EXPECT_EQ(shown.alerts.at(0).id, "group_at_risk:mail");
-    EXPECT_TRUE(firing.empty());
     pass(1);
     EXPECT_EQ(firing, std::set<std::string>{"group_at_risk:mail"});
 }

@@ -429,9 +429,10 @@ struct AnswerPart {
     friend bool operator==(const AnswerPart&, const AnswerPart&) = default;
 };
 
-// -- Groups of workers (protocol/groups/group.hpp). Only for members with kGroupsProtocol --
+// -- Groups of workers (protocol/groups/group.hpp) --
 
-inline constexpr std::uint8_t kGroupsProtocol = 2;
+/// A member with this version stores jobs. Only such members get `JobBacklog` and `JobStored`.
+inline constexpr std::uint8_t kStoredJobsProtocol = 3;
 
 /// A hash of the name and the pattern of a group.
 using GroupId = Strong<struct GroupIdTag, std::uint32_t>;
@@ -502,6 +503,27 @@ struct JobPart {
     friend bool operator==(const JobPart&, const JobPart&) = default;
 };
 
+/// The unfinished jobs of one stream that the sender has, in memory or on its disk.
+struct JobBacklog {
+    GroupId group;
+    StreamId stream;
+    std::uint64_t jobs = 0;
+    std::uint64_t bytes = 0;
+    WallTime oldest{};
+    friend bool operator==(const JobBacklog&, const JobBacklog&) = default;
+};
+
+/// Each of these events is on the sender's disk, or is finished. As a request, it comes from their
+/// publisher, which waits for that.
+struct JobStored {
+    GroupId group;
+    StreamId stream;
+    std::uint64_t first = 1;
+    std::uint64_t last = 1;
+    bool is_request = false;
+    friend bool operator==(const JobStored&, const JobStored&) = default;
+};
+
 // -- A packet --
 
 using Section =
@@ -509,7 +531,7 @@ using Section =
                  SyncPull, StateDelta, EventFragment, EventFrontier, EventRequest, EventLink,
                  EventPressure, EventFeedback, EventPull, BurstRequest, BurstVerdict, Coordinate,
                  Heartbeats, Question, AnswerPart, StateRanges, StateWant, StateHello, StateCells,
-                 NoticeDigest, AggregateStep, JobNote, JobRequest, JobPart>;
+                 NoticeDigest, AggregateStep, JobNote, JobRequest, JobPart, JobBacklog, JobStored>;
 
 /// The age that follows this section as a further one; 0 if none does.
 inline std::uint32_t age_after(const Section& section) {

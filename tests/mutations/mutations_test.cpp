@@ -24,6 +24,7 @@
 #include "sim/testing/group_world.hpp"
 #include "sim/testing/map_months.hpp"
 #include "sim/testing/service_scenarios.hpp"
+#include "sim/testing/stored_job_scenarios.hpp"
 #include "sim/testing/subscriber_days.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"
@@ -423,6 +424,16 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
             return owner_restarts;
         case keep_jobs_at_stop:
             return replaced_hosts;
+        case accept_before_commit:
+        case ignore_failed_commit:
+        case free_unstored_job:
+            return power_cut_on_bad_disks;
+        case accept_without_standby:
+            return pods_vanish;
+        case stop_without_state:
+            return all_stop_in_turn;
+        case ignore_finished_streams:
+            return late_return;
         case collect_by_time:
             return shared_state;
         case reset_after_absence:

@@ -11,7 +11,7 @@ import pytest
 from harness.agents import Agent
 from harness.batches import entry
 from harness.daemons import BINARY, CHECKOUT, environment, free_port
-from harness.overlays import Overlay
+from harness.overlays import Overlay, stopped
 from harness.pages import read_examples
 from harness.processes import Processes
 from harness.waiting import PATIENCE, becomes, eventually
@@ -59,10 +59,9 @@ def test_a_backlog_outlasts_a_flood_and_a_restart_of_every_daemon() -> None:
         for _ in range(20):
             publish(hosts[0], "other", ["x" * 10_000] * 10)
         for host in hosts:
-            host.arguments[host.arguments.index("127.0.0.1:0")] = "%s:%d" % host.bound()
+            keep_port(host)
             host.restart()
             becomes(lambda each=host: group(each)["waiting"], len(jobs))
-            assert "may be lost" not in host.log()
         assert hosts[1].metrics()["grapevine_group_jobs_waiting"] == len(jobs)
         start_worker(processes, overlay.add("c"))
         for host in hosts:
@@ -96,18 +95,121 @@ def test_a_group_is_not_retired_while_the_daemon_of_its_workers_is_away(
         assert "retired the group mailers" in retire("mailers").stdout
 
 
-def test_a_full_group_reports_and_logs_its_drops() -> None:
+def declare(host: Agent, *more: str) -> None:
+    subprocess.run([BINARY, "declare", "order.created", "mailers", *more], check=True,
+                   env=environment(GRAPEVINE_STATE=str(host.state)), timeout=PATIENCE)
+
+
+def keep_port(host: Agent) -> None:
+    host.arguments[host.arguments.index("127.0.0.1:0")] = "%s:%d" % host.bound()
+
+
+def stored_bytes(host: Agent) -> bytes:
+    return b"".join(file.read_bytes() for file in (host.state / "jobs").glob("*/*"))
+
+
+def check_all_are_done_once(processes: Processes, host: Agent, jobs: list[str]) -> None:
+    def done() -> list[str]:
+        return sorted(re.findall(r"order-\d+", processes.log("worker")))
+
+    eventually(lambda: set(done()) == set(jobs) and group(host)["bytes"] == 0, "all are done")
+    assert done() == sorted(jobs)
+
+
+@pytest.mark.parametrize("ending", [signal.SIGTERM, signal.SIGKILL], ids=["stop", "crash"])
+def test_accepted_jobs_outlast_the_end_of_all_daemons(ending: signal.Signals) -> None:
     with Overlay() as overlay, Processes() as processes:
-        host = overlay.add("a", "--retention-bytes", "1MiB")
-        define_group(processes, [host])
-        for _ in range(50):
-            publish(host, "order.created", ["x" * 10_000] * 10)
-        becomes(host.conditions, {"group_backlog", "group_dropping"})
-        assert group(host)["waiting"] + group(host)["dropped"] == 500
-        assert "group 'mailers' is full" in host.log()
-        assert host.get("/status")["alerts"] == [], "a new group pages nobody"
+        hosts = [overlay.add(name, "--retention-bytes", "1MiB") for name in ("a", "b")]
+        declare(hosts[0])
+        jobs = [f"order-{number}" for number in range(600)]
+        for first in range(0, len(jobs), 10):  # More than their memory holds.
+            publish(hosts[0], "order.created", [job.ljust(10_000) for job in jobs[first:][:10]])
+        for host in hosts:
+            keep_port(host)
+        for host in hosts:
+            host.stop(ending)
+        for host in hosts:
+            host.start()
+        start_worker(processes, hosts[1])
+        check_all_are_done_once(processes, hosts[1], jobs)
+
+
+def test_new_common_settings_lose_no_job() -> None:
+    with Overlay(detection=()) as overlay, Processes() as processes:
+        hosts = [overlay.add(name) for name in ("a", "b")]
+        declare(hosts[0])
+        jobs = [f"order-{number}" for number in range(3000)]
+        for first in range(0, len(jobs), 1000):
+            publish(hosts[0], "order.created", jobs[first:][:1000])
+        subprocess.run([BINARY, "config", "propose", "ring_pause=5s", "--operator-key",
+                        overlay.operator_key], check=True, timeout=PATIENCE,
+                       env=environment(GRAPEVINE_STATE=str(hosts[0].state)))
+        for host in hosts:
+            eventually(lambda each=host: each.log().count("is up on") == 2, host.log)
+        start_worker(processes, hosts[1])
+        check_all_are_done_once(processes, hosts[1], jobs)
+
+
+def test_a_repeated_sigterm_does_not_cut_the_stop_short() -> None:
+    with Overlay() as overlay:
+        host, peer = overlay.add("a"), overlay.add("b")
+        declare(host)
+        with stopped(peer):  # The daemon waits in vain for this successor.
+            assert host.publish("order.created", "x").status == 202
+            host.process.terminate()
+            eventually(lambda: "leaving all overlays" in host.log(), host.log)
+            host.stop()
+        assert not (host.state / "run.json").exists(), "only a complete stop removes this file"
+
+
+def test_the_jobs_of_an_ephemeral_host_are_on_another_disk_when_it_responds() -> None:
+    with Overlay() as overlay:
+        store, pod = overlay.add("store"), overlay.add("pod", "--ephemeral")
+        declare(store)
+        eventually(lambda: group(pod), "the pod knows the group")
+        for number in range(20):
+            assert pod.publish("order.created", f"order-{number}!").status == 202
+            assert f"order-{number}!".encode() in stored_bytes(store)
+
+
+def test_a_full_group_refuses_publishers_and_pages() -> None:
+    with Overlay() as overlay:
+        host = overlay.add("a", "--backlog-bytes", "1MiB")
+        declare(host)
+        answers = [host.publish("order.created", "x" * 100_000) for _ in range(12)]
+        assert [each.status for each in answers] == [202] * 11 + [422]
+        assert "group 'mailers' is full" in answers[-1].text
+        assert host.publish("other", "x").status == 202
+        eventually(lambda: host.get("/status")["alerts"], "the group pages")
+        assert group(host)["waiting"] == 11
+
+
+def test_a_retirement_removes_the_payloads_from_private_files() -> None:
+    with Overlay() as overlay:
+        host = overlay.add("a")
+        declare(host)
+        for size in 1, 100_000:
+            assert host.publish("order.created", "secret" * size).status == 202
+        assert b"secret" in stored_bytes(host)
+        assert all(each.stat().st_mode & 0o077 == 0 for each in host.state.glob("jobs/**/*"))
+        assert host.ask_overlay("DELETE", "/groups/mailers").status == 200
+        eventually(lambda: b"secret" not in stored_bytes(host), "the files are scrubbed")
+
+
+def test_a_damaged_file_of_jobs_costs_only_the_jobs_and_stays_as_it_is() -> None:
+    with Overlay() as overlay:
+        host = overlay.add("a")
+        declare(host)
+        assert host.publish("order.created", "x").status == 202
         host.stop()
-        assert "unfinished jobs of group 'mailers', so they may be lost" in host.log()
+        file = host.state / "jobs/demo/jobs.db"
+        file.write_bytes(b"damaged" * 1000)
+        host.start()
+        becomes(host.conditions, {"group_impaired"})
+        refused = host.publish("order.created", "x")
+        assert (refused.status, "jobs.db is damaged" in refused.text) == (503, True)
+        assert host.publish("other", "x").status == 202
+        assert file.read_bytes() == b"damaged" * 1000
 
 
 def test_a_gossiperl_overlay_refuses_workers() -> None:

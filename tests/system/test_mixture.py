@@ -1,11 +1,14 @@
 """Daemons of the latest release and of today in one overlay: tests/compatibility/README.md."""
 
 import contextlib
+import itertools
 import functools
 import json
 import os
 import pathlib
 import signal
+import re
+import shutil
 import subprocess
 import tempfile
 
@@ -17,7 +20,8 @@ from harness import daemons
 from harness.agents import Follower, all_see, end
 from harness.claims import check
 from harness.daemons import BINARY, CHECKOUT
-from harness.waiting import Failed, eventually
+from harness.processes import Processes
+from harness.waiting import Failed, becomes, eventually
 from releases import Member, released_program
 
 pytestmark = [pytest.mark.upgrades, pytest.mark.timeout(1800)]  # One of them builds the release.
@@ -233,11 +237,40 @@ def test_each_notices_the_death_of_the_other():
             check(True, f"{victim} is silent, held dead by all, and comes back")
 
 
+def test_a_rolling_upgrade_stores_the_waiting_jobs():
+    jobs = [f"order-{number}" for number in range(300)]
+
+    def waiting(member):
+        return [group["waiting"] for group in member.get("/groups")["groups"]]
+
+    with mixture() as members, Processes() as processes:
+        members["new1"].ok("declare", "order.created", "mailers")
+        for member in members.values():
+            becomes(lambda each=member: waiting(each), [0])
+        for job, member in zip(jobs, itertools.cycle(members.values())):
+            assert member.publish("order.created", job).status == 202
+        for name in "old1", "old2":
+            members[name].stop()
+            members[name].program = BINARY
+            members[name].start()
+            all_see(members)
+        for member in members.values():
+            becomes(lambda each=member: waiting(each), [len(jobs)])
+        for member in members.values():
+            member.stop()
+        for member in members.values():
+            member.start()
+        processes.variables.update(GRAPEVINE_STATE=str(members["old1"].state))
+        processes.launch("worker", BINARY, "work", "order.created", "mailers", "--", "awk", "1")
+        becomes(lambda: sorted(re.findall(r"order-\d+", processes.log("worker"))), sorted(jobs))
+
+
 def go_back(member):
     """As docs/guide/upgrading.md#the-way-back says."""
     for name in ("state.db-wal", "state.db-shm"):
         (member.state / name).unlink(missing_ok=True)
-    (member.state / "state.db.before-2").rename(member.state / "state.db")
+    shutil.rmtree(member.state / "jobs", ignore_errors=True)
+    (member.state / "state.db.before-3").rename(member.state / "state.db")
     member.program = released_program()
 
 

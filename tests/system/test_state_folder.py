@@ -65,9 +65,9 @@ class StateFolder(unittest.TestCase):
         self.assertEqual(self.database.read_bytes(), before)
         obstacle.rmdir()
         self.assertEqual(self.agent.start().run("state", "dump"), dump)
-        self.assert_logged("state.db.before-2 is the way back")
+        self.assert_logged("state.db.before-3 is the way back")
         self.agent.stop()
-        (self.agent.state / "state.db.before-2").unlink()
+        (self.agent.state / "state.db.before-3").unlink()
         self.assertLess(disk_bytes(self.agent.state), len(before) / 3)
 
     def test_a_file_that_is_no_token_is_never_overwritten(self) -> None:

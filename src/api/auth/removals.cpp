@@ -31,6 +31,7 @@ std::span<const Removal> removals() {
         Removal{"putHandler", nothing},
         Removal{"putWill", nothing},
         Removal{"putWorker", nothing},
+        Removal{"declareGroup", nothing},
         Removal{"runSql", nothing},
         Removal{"confirmService", nothing},
         Removal{"reportApplied", nothing},

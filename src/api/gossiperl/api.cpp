@@ -190,6 +190,7 @@ void Call::refuse(const Refusal& refusal, int status, std::string_view prefix) {
         case Refusal::Code::not_found:
             return reply(404, std::string(route->lost_text));
         case Refusal::Code::internal:
+        case Refusal::Code::unknown_outcome:
             return reply(500, fmt::format("{}{}", prefix, describe(refusal)));
         case Refusal::Code::unavailable:
             return reply(503, fmt::format("{}{}", prefix, describe(refusal)));

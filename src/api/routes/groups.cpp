@@ -23,6 +23,18 @@ void add_job_ids(BodyFields& from, std::string_view key, std::vector<control::Ev
         from.set(ids.emplace_back(), control::parse_event_id(text, key));
 }
 
+void add_group_topic(BodyFields& from, std::string& topic) {
+    from.add("topic", topic, {.about = "A topic or pattern.", .example = R"("order.*")"});
+    from.check(check_topic(topic, "topic"));
+    from.check(client::TopicPattern::check(topic));
+}
+
+Outcome<void> check_group_name(const std::string& name) {
+    if (is_query_name(name)) return {};
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" cannot be the name of a group", name),
+                  fmt::format("use 1 to {} letters, digits and -._", kQueryNameBytesMax), "group");
+}
+
 struct JobItem {
     std::string_view subscription;
     control::Job job;
@@ -56,15 +68,9 @@ void add_fields(AnswerFields& to, const GroupList& list) {
 void add_fields(BodyFields& from, control::WorkerSpec& spec) {
     constexpr std::int64_t kWeekMs = 604'800'000;
     from.name("WorkerBody");
-    from.add("topic", spec.topic, {.about = "A topic or pattern.", .example = R"("order.*")"});
-    from.check(check_topic(spec.topic, "topic"));
-    from.check(client::TopicPattern::check(spec.topic));
+    add_group_topic(from, spec.topic);
     from.add("group", spec.group, {.example = R"("mailers")", .pattern = "^[A-Za-z0-9._-]+$"});
-    if (!is_query_name(spec.group)) {
-        from.check(refuse(
-            Refusal::Code::invalid, fmt::format("\"{}\" cannot be the name of a group", spec.group),
-            fmt::format("use 1 to {} letters, digits and -._", kQueryNameBytesMax), "group"));
-    }
+    from.check(check_group_name(spec.group));
     from.add_optional(
         "slots", spec.slots,
         {.about = "The jobs that it runs at once; 1 when not given.", .max = kWorkerSlotsMax});
@@ -72,6 +78,13 @@ void add_fields(BodyFields& from, control::WorkerSpec& spec) {
         "timeout_ms", spec.timeout_ms,
         {.about = "A job without an answer then counts as failed.", .min = 1, .max = kWeekMs});
     add_job_ids(from, "running", spec.running, "The jobs that it has from an earlier session.");
+}
+
+void add_fields(BodyFields& from, control::GroupDeclaration& declaration) {
+    from.name("GroupDeclaration");
+    add_group_topic(from, declaration.topic);
+    from.add_optional("from_now", declaration.is_from_now,
+                      {.about = "A new group takes no event that was published before."});
 }
 
 void add_fields(BodyFields& from, control::JobAnswers& answers) {
@@ -104,11 +117,14 @@ void add_fields(AnswerFields& to, const control::GroupView& group) {
     to.add("failing", group.failing, {"Unfinished jobs that have failed at least twice."});
     to.add("failures_max", group.failures_max, {"The most failures of one unfinished job."});
     to.add("bytes", group.bytes);
-    to.add("bytes_max", group.bytes_max);
+    to.add("own_bytes", group.own_bytes, {"The part of bytes that this host has published."});
+    to.add("bytes_max", group.bytes_max, {"The limit of own_bytes."});
     to.add("done", group.done, {"On this daemon, since its start."});
     to.add("failed", group.failed, {"On this daemon, since its start."});
-    to.add("dropped", group.dropped, {"By this daemon, since its start."});
-    to.add("is_established", group.is_established, {"False: in its first hour, it only warns."});
+    to.add("dropped", group.dropped,
+           {"Events of this daemon that a full, unattended group did not take."});
+    to.add("is_established", group.is_established,
+           {"It was declared, or has had workers an hour after its first one."});
     to.add("is_catching_up", group.is_catching_up, {"This daemon may not know all jobs yet."});
 }
 
@@ -210,8 +226,19 @@ Outcome<void> answer_jobs(Service& service, const CallPointer& call) {
     return {};
 }
 
+Outcome<void> declare_group(Service& service, const CallPointer& call) {
+    const std::string& name = call->path_value("group");
+    GV_TRY_VOID(check_group_name(name));
+    auto wanted = GV_TRY(decode<control::GroupDeclaration>(call->request.body));
+    GV_TRY_VOID(call->caller.limits().permit_pattern(wanted.topic));
+    ask(service, call, [name, wanted = std::move(wanted)](control::OverlayGroups& groups) {
+        return groups.declare_group(name, wanted);
+    });
+    return {};
+}
+
 template <auto Begin>
-void handle_worker_call(Service& service, const CallPointer& call) {
+void handle_group_call(Service& service, const CallPointer& call) {
     if (const auto begun = Begin(service, call); !begun) call->refuse(begun.error());
 }
 
@@ -238,18 +265,23 @@ void handle_retire_group(Service& service, const CallPointer& call) {
 Routes group_routes() {
     return {
         Route("PUT /v1/overlays/{overlay}/sessions/{session}/workers/{part}", "putWorker",
-              Access::publish, handle_worker_call<put_worker>)
+              Access::publish, handle_group_call<put_worker>)
             .about("Work in a group, in a session",
                    "Each event of the topic goes to one worker of the group, as an item `job`. Put "
                    "it again to change its slots. See docs/reference/groups.md.")
             .takes<control::WorkerSpec>(),
         Route("POST /v1/overlays/{overlay}/sessions/{session}/workers/{part}/answers", "answerJobs",
-              Access::publish, handle_worker_call<answer_jobs>)
+              Access::publish, handle_group_call<answer_jobs>)
             .about("Finish or fail jobs", "A repeated answer does no harm.")
             .takes<control::JobAnswers>(),
         Route("GET /v1/overlays/{overlay}/groups", "listGroups", handle_list_groups)
             .about("List the groups of workers", "With their workers and unfinished jobs.")
             .answers<GroupList>(),
+        Route("PUT /v1/overlays/{overlay}/groups/{group}", "declareGroup", Access::publish,
+              handle_group_call<declare_group>)
+            .about("Declare a group", "It then keeps its jobs, also before its first worker.")
+            .takes<control::GroupDeclaration>()
+            .answers<control::GroupView>(),
         Route("DELETE /v1/overlays/{overlay}/groups/{group}", "retireGroup", Access::admin,
               handle_retire_group)
             .about("Retire a group, and discard its jobs", "409: it has workers, or may have some.")

@@ -76,6 +76,11 @@ public:
     std::vector<control::GroupView> list_groups() const override {
         return {{.name = "mailers", .topic = "order.*", .hosts = {{MemberId(0xbb), "beta", 1, 4}}}};
     }
+    Outcome<control::GroupView> declare_group(const std::string& /*name*/,
+                                              const control::GroupDeclaration& wanted) override {
+        asked_.emplace_back(wanted);
+        return list_groups().front();
+    }
     Outcome<std::vector<control::GroupView>> retire_groups(
         const std::string& /*name*/, const std::optional<std::string>& /*topic*/) override {
         return list_groups();

@@ -90,8 +90,8 @@ void add_groups(Commands& commands) {
   grapevine groups --json | jq '.groups[] | select(.workers == 0)'
 
 OLDEST is the age of the oldest unfinished job. FAILING counts the unfinished jobs that have failed
-at least twice, and shows the most failures of one. DROPPED appears if this daemon has dropped jobs
-since its start. 'grapevine retire --group NAME' removes a group.)");
+at least twice, and shows the most failures of one. DROPPED counts this daemon's events that a full
+group without workers did not take. 'grapevine retire --group NAME' removes a group.)");
 }
 
 }  // namespace grapevine::cli

@@ -1,3 +1,6 @@
+#include <chrono>
+#include <thread>
+
 #include "base/limits.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/line_publisher.hpp"
@@ -6,8 +9,15 @@ namespace grapevine::cli {
 
 namespace {
 
+/// A daemon waits up to 25 seconds for the disk of a job.
+Connection with_publish_timeout() {
+    Connection connection;
+    connection.timeout_seconds = 30;
+    return connection;
+}
+
 struct Publish : OverlayCommand {
-    using OverlayCommand::OverlayCommand;
+    explicit Publish(const Place& place) : OverlayCommand(place, with_publish_timeout()) {}
 
     TextOption topic{this, "topic TOPIC", "Such as deploy.started.", kRequired};
     Option<std::optional<std::string>> payload{
@@ -34,6 +44,22 @@ struct Publish : OverlayCommand {
         return {};
     }
 
+    /// Waits up to the timeout while the daemon is busy.
+    Attempt<json::value> post(const std::string& path, const std::string& bytes) {
+        constexpr std::chrono::milliseconds kBusyPause(200);
+        const auto end = std::chrono::steady_clock::now() +
+                         std::chrono::duration<double>(connection.timeout_seconds);
+        for (;; std::this_thread::sleep_for(kBusyPause)) {
+            auto answer = remote.send_bytes("POST", path, bytes, "application/octet-stream");
+            if (answer) return answer;
+            if (answer.error().is_in_doubt)
+                answer.error().cure = "it may be published, so another try can make a second event";
+            if (!answer.error().problem.ends_with(":busy") ||
+                std::chrono::steady_clock::now() >= end)
+                return answer;
+        }
+    }
+
     Attempt<void> run() override {
         const std::string source = file->empty() ? "-" : *file;
         if (*is_by_lines) return publish_lines(source);
@@ -48,8 +74,7 @@ struct Publish : OverlayCommand {
         add_query(path, "topic", *topic);
         if (*is_traced) add_query(path, "trace", "1");
         for (const std::string& event : *after) add_query(path, "after", event);
-        const json::value receipt =
-            GV_TRY(remote.send_bytes("POST", path, bytes, "application/octet-stream"));
+        const json::value receipt = GV_TRY(post(path, bytes));
         if (*is_json) {
             console.out << pretty(receipt);
         } else if (*is_traced) {

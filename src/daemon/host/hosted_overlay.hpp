@@ -14,6 +14,7 @@
 #include "daemon/host/company.hpp"
 #include "daemon/host/news.hpp"
 #include "daemon/host/overlay_layers.hpp"
+#include "daemon/job_file.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "daemon/services/keeper_driver.hpp"
 #include "daemon/sql/aggregate_keeper.hpp"
@@ -59,6 +60,7 @@ struct HostedOverlay {
     sql::Engine::Counters sql;                    ///< Of statements of users.
     std::shared_ptr<AggregateKeeper> aggregates;  ///< Of a native overlay, as `services`.
     std::shared_ptr<keeper::Keeper> services;
+    std::shared_ptr<JobFile> jobs;
 
     void define(OverlayLayers next);
     /// Whether the overlay runs, and its pump reports such a condition.

@@ -110,6 +110,8 @@ void add_overlay(MetricRegistry& registry, const control::OverlayView& view) {
         figure("group_oldest_job_age_seconds",
                static_cast<double>(group.oldest_age_ms.value_or(0)) / 1000);
         figure("group_bytes", group.bytes);
+        figure("group_own_bytes", group.own_bytes);
+        figure("group_bytes_max", group.bytes_max);
         figure("group_jobs_done_total", group.done);
         figure("group_jobs_failed_total", group.failed);
         figure("group_jobs_dropped_total", group.dropped);

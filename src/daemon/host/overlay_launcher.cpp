@@ -23,7 +23,8 @@ namespace grapevine::daemon {
 namespace {
 
 /// What the disk has of an overlay. Damaged entries are reported and left out.
-Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string& name,
+Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, JobFile* jobs,
+                                             const std::string& name,
                                              const std::vector<std::string>& history_prefixes) {
     const auto report = [&name](std::uint32_t count, std::string_view what) {
         if (count > 0) {
@@ -48,12 +49,16 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     stored.key_history = status::KeyHistory(
         name, history_prefixes, GV_TRY(store.list(status::KeyHistory::bucket_of(name))));
     stored.name_suffix = GV_TRY(read_name_suffix(store));
+    // The rest of the overlay works without its jobs. The first commit reports a failure.
+    if (jobs != nullptr) stored.jobs = jobs->load().value_or(protocol::JobImage());
+    report(static_cast<std::uint32_t>(stored.jobs.damaged_keys.size()), "rows of jobs");
     return stored;
 }
 
 /// Erases the definition first: without it the rest is never read.
-Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
+Outcome<void> erase_stored(StoreGate& store, JobFile* jobs, const std::string& name) {
     GV_TRY_VOID(Definitions(store).erase(name));
+    if (jobs != nullptr) GV_TRY_VOID(jobs->remove());
     GV_TRY_VOID(store.erase(storage::bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::streams_bucket_of(name)));
@@ -177,12 +182,21 @@ void OverlayLauncher::open(const std::string& name, Shown reply) {
                    open_native(name, std::move(*kept), *location, opened);
                });
     });
-    disk_.post([&loop = host_.loop, &store = host_.store, name, on_read,
+    disk_.post([&loop = host_.loop, &store = host_.store, name, on_read, jobs = job_file_of(name),
                 prefixes = host_.config.history_prefixes] {
-        loop.post([on_read, stored = read_stored(store, name, prefixes)]() mutable {
+        loop.post([on_read, stored = read_stored(store, jobs.get(), name, prefixes)]() mutable {
             on_read(std::move(stored));
         });
     });
+}
+
+std::shared_ptr<JobFile> OverlayLauncher::job_file_of(const std::string& name) {
+    HostedOverlay& entry = overlays_.at(name);
+    if (entry.jobs == nullptr && !is_gossiperl(entry.spec)) {
+        entry.jobs = std::make_shared<JobFile>(std::filesystem::path(host_.config.state_folder) /
+                                               "jobs" / name);
+    }
+    return entry.jobs;
 }
 
 Outcome<void> OverlayLauncher::prepare(const std::string& name) {
@@ -242,7 +256,10 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     settings.addresses = location.addresses;
     settings.subnets = location.subnets;
     settings.has_feeds = host_.config.has_feeds;
-    settings.is_ephemeral = host_.config.is_ephemeral;
+    using Ack = protocol::JobSettings::Ack;
+    settings.jobs = {.ack = host_.config.job_ack == "memory" ? Ack::memory : Ack::disk,
+                     .backlog_bytes = static_cast<std::uint64_t>(host_.config.backlog_bytes),
+                     .is_ephemeral = host_.config.is_ephemeral};
     const auto groups = parse_groups(*entry.spec.multicast, location.bind);
     if (!groups) return reply(std::unexpected(groups.error()));
     settings.groups = *groups;
@@ -250,6 +267,7 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
         return reply(std::unexpected(named.error()));
     overlay::Start start = start_of(std::move(stored.image), std::move(stored.state));
     start.admission = std::move(stored.admission);
+    start.jobs = std::move(stored.jobs);
     std::optional<OldClients> clients;
     if (entry.spec.client_key) {
         clients = OldClients{*entry.spec.client_key,
@@ -332,6 +350,19 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
     };
     sinks.persist = persist;
     sinks.persist_map = persist;
+    const auto on_worker = [way_back = way_back_, worker = entry.worker](auto done) {
+        return [way_back, worker, done = std::move(done)](auto outcome) {
+            way_back->post(*worker, [done, outcome = std::move(outcome)]() mutable {
+                done(std::move(outcome));
+            });
+        };
+    };
+    sinks.commit_jobs = [jobs = entry.jobs, on_worker](protocol::CommitJobs commit, auto done) {
+        jobs->commit(std::move(commit), on_worker(std::move(done)));
+    };
+    sinks.read_jobs = [jobs = entry.jobs, on_worker](protocol::KeyRange keys, auto done) {
+        jobs->read(std::move(keys), on_worker(std::move(done)));
+    };
     const auto on_news = lifetime_.guard([this, name] { take_news(name); });
     const auto on_events =
         lifetime_.guard([this, name](std::vector<control::LogItem>& items, bool& is_taken) {
@@ -592,19 +623,22 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
             });
         };
         const auto end_stream = [pump, finish] {
-            pump->close_stream();
-            finish();
+            pump->store_jobs([pump, finish] {
+                pump->close_stream();
+                finish();
+            });
         };
+        const auto store_jobs = [pump, finish] { pump->store_jobs(finish); };
         switch (farewell) {
             case Farewell::no:
                 return end_stream();
             case Farewell::silent:
                 return pump->hand_over(end_stream);
             case Farewell::brief:
-                return pump->leave(wire::Absence::brief, finish);
+                return pump->leave(wire::Absence::brief, store_jobs);
             case Farewell::yes:
             case Farewell::for_good:
-                return pump->leave(wire::Absence::lasting, finish);
+                return pump->leave(wire::Absence::lasting, store_jobs);
         }
     });
 }
@@ -616,9 +650,12 @@ void OverlayLauncher::remove(const std::string& name, const control::Reply<void>
         reply(erased);
     });
     close(name, Farewell::yes, [this, name, on_erased] {
-        disk_.post([&loop = host_.loop, &store = host_.store, name, on_erased] {
-            loop.post([on_erased, erased = erase_stored(store, name)] { on_erased(erased); });
-        });
+        disk_.post(
+            [&loop = host_.loop, &store = host_.store, name, on_erased, jobs = job_file_of(name)] {
+                loop.post([on_erased, erased = erase_stored(store, jobs.get(), name)] {
+                    on_erased(erased);
+                });
+            });
     });
 }
 

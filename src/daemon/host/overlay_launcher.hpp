@@ -46,6 +46,7 @@ public:
         storage::OverlayImage image;
         storage::StateImage state;
         std::vector<storage::Entry> admission;
+        protocol::JobImage jobs;
         std::vector<client::SavedSession> sessions;
         std::optional<PassedEvents> passed;
         status::KeyHistory key_history{"", {}, {}};
@@ -108,6 +109,8 @@ private:
     using MakePump =
         std::move_only_function<Outcome<std::unique_ptr<OverlayPump>>(OverlayPump::Sinks)>;
 
+    /// Null for an overlay of the old protocol.
+    std::shared_ptr<JobFile> job_file_of(const std::string& name);
     /// Makes what stays when the overlay is opened again, unless it has that already.
     Outcome<void> prepare(const std::string& name);
     /// Before an overlay that a twin has displaced is opened again: a new identity, or a refusal.

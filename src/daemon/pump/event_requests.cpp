@@ -30,9 +30,11 @@ bool opens_stream(const control::PublishReceipt& receipt) {
 
 }  // namespace
 
-EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket)
+EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket,
+                             JobStorage& jobs)
     : pump_(pump),
       socket_(socket),
+      jobs_(jobs),
       publishes_(pump.loop,
                  {[this](Instant now) { return publish_at(now); },
                   [this] { overlay_.node(pump_.loop.now())->bus().held_up(); },
@@ -139,6 +141,13 @@ void EventRequests::reuse(std::vector<control::LogItem>& news) {
 
 void EventRequests::publish(control::Publication wanted,
                             control::Reply<control::PublishReceipt> reply) {
+    const Outcome<bool> has_job = jobs_.admit(wanted);
+    if (!has_job) return reply(std::unexpected(has_job.error()));
+    if (*has_job) {
+        reply = [this, reply = std::move(reply)](PublishQueue::Receipt receipt) {
+            receipt ? jobs_.await(*std::move(receipt), reply) : reply(std::move(receipt));
+        };
+    }
     if (overlay_.node().bus().is_stream_open())
         return publishes_.publish(std::move(wanted), std::move(reply));
     publishes_.publish(std::move(wanted),
@@ -183,9 +192,12 @@ void EventRequests::publish_for_client(overlay::EventOrigin origin, Bytes payloa
     const Instant now = pump_.loop.now();
     std::string topic = overlay::topic_of_type(*origin.type);
     const std::uint32_t channel = overlay_.node().bus().channels().channel_of(topic);
-    const auto sequence =
-        overlay_.node(now)->publish(now, runtime::wall_now(), std::move(topic), std::move(payload));
-    if (sequence) {
+    const auto publish = [&]() -> Outcome<EventSequence> {
+        std::ignore = GV_TRY(jobs_.admit(std::string_view(topic)));
+        return overlay_.node(now)->publish(now, runtime::wall_now(), std::move(topic),
+                                           std::move(payload));
+    };
+    if (const auto sequence = publish()) {
         origins_.insert_or_assign({channel, *sequence}, std::move(origin));
     } else {
         // The client has its acknowledgement already: the old protocol gives it at once.

@@ -10,6 +10,7 @@
 #include "control/overlay.hpp"
 #include "daemon/gossiperl/client_door.hpp"
 #include "daemon/gossiperl/passed_events.hpp"
+#include "daemon/pump/job_storage.hpp"
 #include "daemon/pump/publish_queue.hpp"
 #include "daemon/pump/pump_context.hpp"
 #include "protocol/events/event.hpp"
@@ -35,7 +36,7 @@ public:
     using Counters = std::vector<std::pair<std::string, std::uint64_t>>;
 
     /// Publishing waits while `socket` has a long queue.
-    EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket);
+    EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket, JobStorage& jobs);
 
     Outcome<void> open_clients(OldClients clients);
     /// From now on, the events of other hosts are left to the next start.
@@ -72,6 +73,7 @@ private:
     const PumpContext& pump_;
     overlay::Overlay& overlay_ = pump_.overlay;
     const runtime::UdpSocket& socket_;
+    JobStorage& jobs_;
     Instant started_at_ = pump_.loop.now();
     Instant published_at_;            ///< When the last `publish_now` ended.
     wire::StreamId joinable_stream_;  ///< The stream of the last delivery, if that was one event.

@@ -68,6 +68,18 @@ std::vector<control::GroupView> GroupRequests::list_groups() const {
     return overlay::group_views(std::as_const(pump_.overlay).node(), pump_.loop.now());
 }
 
+Outcome<control::GroupView> GroupRequests::declare_group(const std::string& name,
+                                                         const control::GroupDeclaration& wanted) {
+    using enum protocol::GroupDefinitions::Begin;
+    GV_TRY_VOID(pump_.overlay.gates().check_may_change());
+    const Instant at = pump_.loop.now();
+    pump_.sync_wall_clock(at);
+    const auto id = pump_.overlay.node(at)->groups(at)->declare(
+        at, {name, wanted.topic}, wanted.is_from_now ? now : with_retained);
+    pump_.drain_change();
+    return overlay::view_of_group(std::as_const(pump_.overlay).node(), at, GV_TRY(id));
+}
+
 Outcome<std::vector<control::GroupView>> GroupRequests::retire_groups(
     const std::string& name, const std::optional<std::string>& topic) {
     GV_TRY_VOID(pump_.overlay.gates().check_may_change());
@@ -76,8 +88,8 @@ Outcome<std::vector<control::GroupView>> GroupRequests::retire_groups(
     const protocol::Node& node = std::as_const(pump_.overlay).node();
     std::vector<wire::GroupId> ids;
     std::vector<control::GroupView> views;
-    for (const auto& [id, entry] : node.groups().all()) {
-        const protocol::Group::Definition& group = entry.group->definition();
+    for (const auto& [id, each] : node.groups().all()) {
+        const protocol::GroupTerms& group = each->terms();
         if (group.name != name || topic.value_or(group.pattern) != group.pattern) continue;
         control::GroupView view = overlay::view_of_group(node, now, id);
         if (!view.hosts.empty()) {
@@ -125,19 +137,45 @@ void GroupRequests::flush() {
 bool GroupRequests::hand_over() {
     const Instant now = pump_.loop.now();
     pump_.overlay.node(now)->groups(now)->hand_over(now);
+    dismiss_workers();
+    return std::as_const(pump_.overlay).node().groups().is_handed_over(now);
+}
+
+void GroupRequests::close() {
+    const Instant now = pump_.loop.now();
+    dismiss_workers();
+    pump_.overlay.node(now)->groups(now)->close(now);
+    pump_.drain();
+}
+
+bool GroupRequests::has_closed() const {
+    const protocol::Groups& groups = std::as_const(pump_.overlay).node().groups();
+    return groups.is_stored() || groups.disk().failure(pump_.loop.now()).has_value();
+}
+
+void GroupRequests::log_unstored_jobs() const {
+    if (std::as_const(pump_.overlay).node().groups().is_stored()) return;
+    runtime::log::warn("overlay",
+                       "'{}': the disk has not stored the last state of the jobs, so some may run "
+                       "again",
+                       pump_.overlay.settings().name);
+}
+
+void GroupRequests::dismiss_workers() {
+    const Instant now = pump_.loop.now();
     for (const auto& [worker, take] : takers_) {
         pump_.overlay.node(now)->groups(now)->remove_worker(now, protocol::WorkerId(worker),
                                                             protocol::Group::Departure::dismissed);
     }
     pump_.drain();
     disconnect_workers();
-    return std::as_const(pump_.overlay).node().groups().is_handed_over(now);
 }
 
 void GroupRequests::log_endangered_jobs() const {
     const Instant now = pump_.loop.now();
-    for (const auto& [id, entry] : std::as_const(pump_.overlay).node().groups().all()) {
-        const protocol::Group& group = *entry.group;
+    if (!pump_.overlay.settings().jobs.is_ephemeral) return;
+    for (const auto& [id, each] : std::as_const(pump_.overlay).node().groups().all()) {
+        const protocol::Group& group = *each;
         const protocol::Group::Status status = group.status(now);
         const bool is_safe = group.hosts().successor() != kNobody && group.is_handed_over(now);
         if (is_safe || status.waiting + status.running == 0) continue;
@@ -145,7 +183,7 @@ void GroupRequests::log_endangered_jobs() const {
                            "'{}': no other daemon has confirmed that it has the {} unfinished jobs "
                            "of group '{}', so they may be lost",
                            pump_.overlay.settings().name, status.waiting + status.running,
-                           group.definition().name);
+                           group.terms().name);
     }
 }
 

@@ -18,6 +18,7 @@
 #include "daemon/gossiperl/statistics_feed.hpp"
 #include "daemon/settings/common_settings.hpp"
 #include "daemon/settings/overlay_spec.hpp"
+#include "protocol/groups/job_disk.hpp"
 #include "service/offer/path_report.hpp"
 #include "service/publication.hpp"
 #include "sql/snapshot.hpp"
@@ -36,6 +37,10 @@ public:
         /// The same for the shared map, whose changes can be too many to copy on this thread.
         std::function<void(std::shared_ptr<const storage::BucketChanges>, control::Reply<void>)>
             persist_map;
+        /// The job store, with replies likewise.
+        std::function<void(protocol::CommitJobs, control::Reply<protocol::DiskSpace>)> commit_jobs;
+        std::function<void(protocol::KeyRange, control::Reply<std::vector<protocol::StoreRow>>)>
+            read_jobs;
         /// What happened, in order, since the last call. Called at the end of an input, on this
         /// thread. It may change the list, and move from it.
         std::function<void(std::vector<control::LogItem>&)> news;
@@ -79,6 +84,10 @@ public:
     /// Calls `done` when other members have the events that were published here, or after
     /// kHandOverMax. `leave` does this by itself.
     virtual void hand_over(std::function<void()> done) { done(); }
+    /// Before any end: dismisses the workers, and calls `done` when the disk has the state of all
+    /// jobs, or after kStoreJobsMax.
+    virtual void store_jobs(std::function<void()> done) { done(); }
+    static constexpr Duration kStoreJobsMax = std::chrono::seconds(3);
     /// The last call if there is no `leave`: stores where our stream of events ends.
     virtual void close_stream() {}
     /// The addresses to announce (port 0: the bound one), and all that this host has now.

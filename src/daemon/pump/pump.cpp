@@ -37,7 +37,8 @@ Pump::Parts::Parts(Pump& pump)
               .long_tasks = pump.long_tasks_,
               .drain = [&pump] { pump.drain(); },
               .note = [&pump](control::LogItem::What what) { pump.note(std::move(what)); }},
-      events(context, *pump.socket_),
+      jobs(context, pump.sinks_),
+      events(context, *pump.socket_, jobs),
       named_queries(context, pump.sinks_.query) {}
 
 // -- Starting --
@@ -232,12 +233,21 @@ void Pump::hand_over(std::function<void()> done) {
         overlay_->node(now)->bus(now)->hand_over(now);
         drain();
         return parts_->groups.hand_over() && overlay_->node().bus().is_handed_over() &&
-               !writes_->has_waiting_replies();
+               !writes_->has_waiting_replies() && !parts_->jobs.has_waiting();
     };
     wait_until(is_handed_over, loop_.now() + kHandOverMax, [this, done = std::move(done)] {
         parts_->groups.log_endangered_jobs();
         done();
     });
+}
+
+void Pump::store_jobs(std::function<void()> done) {
+    parts_->groups.close();
+    wait_until([this] { return parts_->groups.has_closed(); }, loop_.now() + kStoreJobsMax,
+               [this, done = std::move(done)] {
+                   parts_->groups.log_unstored_jobs();
+                   done();
+               });
 }
 
 void Pump::leave(wire::Absence absence, std::function<void()> done) {
@@ -330,6 +340,7 @@ void Pump::settle() {
     arm();
     if (!news_.empty()) pass_news();
     parts_->groups.flush();
+    parts_->jobs.respond();
     auto report = path_reporter_.look(loop_.now(), *overlay_);
     if (report && sinks_.paths) sinks_.paths(*std::move(report));
     if (const auto& twin = overlay_->twins().yielded_to(); twin && sinks_.displaced)
@@ -450,6 +461,8 @@ void Pump::perform(Instant now) {
                 },
                 [&](const overlay::Overlay::FeedOutrun& outrun) { parts_->feeds.log(outrun); },
                 [&](protocol::Assignment& job) { parts_->groups.on_assigned(std::move(job)); },
+                [&](protocol::CommitJobs& commit) { parts_->jobs.perform(std::move(commit)); },
+                [&](protocol::ReadJobs& read) { parts_->jobs.perform(std::move(read)); },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
                                        overlay_->settings().name, id_text(liar.member));

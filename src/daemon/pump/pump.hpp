@@ -77,6 +77,7 @@ public:
                   control::Reply<sql::Snapshot> reply) override;
     void leave(wire::Absence absence, std::function<void()> done) override;
     void hand_over(std::function<void()> done) override;
+    void store_jobs(std::function<void()> done) override;
     void close_stream() override;
     [[nodiscard]] const Endpoint& bound() const override;
     void when_written(std::move_only_function<void(Outcome<void>)> done) override;
@@ -121,6 +122,7 @@ private:
         explicit Parts(Pump& pump);
 
         PumpContext context;
+        JobStorage jobs;
         EventRequests events;
         NamedQueries named_queries;
         FeedConnections feeds{context};

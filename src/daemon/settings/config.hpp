@@ -112,6 +112,8 @@ struct Config {
     std::int64_t reader_delay_seconds = 0;
     std::int64_t reserve_time_seconds = 0;
     bool is_ephemeral = false;
+    std::string job_ack;  ///< disk, memory
+    std::int64_t backlog_bytes = 0;
     bool has_slow_probe = true;
     bool has_feeds = true;
     std::vector<std::string> history_prefixes;  ///< The keys whose old values are kept.

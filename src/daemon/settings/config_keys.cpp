@@ -27,6 +27,7 @@ constexpr std::int64_t kDay = 86'400 * kSecond;
 
 constexpr std::array<std::string_view, 5> kLevels = {"debug", "info", "warn", "error", "off"};
 constexpr std::array<std::string_view, 2> kOnClone = {"new-identity", "stop"};
+constexpr std::array<std::string_view, 2> kJobAcks = {"disk", "memory"};
 constexpr std::array<std::string_view, 2> kFormats = {"text", "json"};
 constexpr std::array<std::string_view, 2> kAnonymous = {"refused", "loopback"};
 constexpr std::array<std::string_view, 2> kConsulDatacenters = {"overlay", "zones"};
@@ -106,6 +107,16 @@ const OwnKey kDaemonKeys[] = {
         "Nobody expects this host to return, as in a group that scales by itself. Its end is no "
         "problem unless a service then lacks instances, and it retires five minutes later.",
         {.default_text = "off", .change = kAtReload, .alone = "on"}),
+    own("job_ack", at<&Config::job_ack>, kJobAcks,
+        "When the publisher of a job gets its response: when the disk has the job, or at once. "
+        "`memory` stores only jobs that stay unfinished, which spares SD cards. A power cut can "
+        "then lose the jobs of the last second.",
+        {.default_text = "disk"}),
+    own("backlog_bytes", at<&Config::backlog_bytes>, KeyType::size,
+        {std::int64_t{1} << 20U, std::int64_t{64} << 30U},
+        "How many bytes of unfinished jobs this host may publish to one group. The group pages at "
+        "half of this.",
+        {.default_text = "1GiB"}),
     own("reader_delay", at<&Config::reader_delay_seconds>, KeyType::duration, {0, 100 * kSecond},
         "How long a drain waits for readers that cannot confirm that they have let go: clients of "
         "DNS, pollers and event streams on this host. Give the longest time for "

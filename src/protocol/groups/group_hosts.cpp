@@ -24,16 +24,25 @@ void GroupHosts::expire(Instant now) {
                   [&](const auto& each) { return membership_.find(each.first) == nullptr; });
 }
 
-bool GroupHosts::is_peer(MemberId member) const {
-    return membership_.is_peer(member) &&
-           membership_.find(member)->record->protocol_max >= wire::kGroupsProtocol;
+void GroupHosts::handle(Instant now, MemberId from, const wire::JobNote& note) {
+    notes_[from] = {now, note.slots, note.room, note.is_leaving};
+    // Otherwise a rolling restart would end the alert about a group without workers.
+    if (has_seen_workers_) return;
+    const Instant since = now - std::chrono::seconds(note.seconds_without_workers);
+    had_workers_at_ = std::min(had_workers_at_, since);
+}
+
+void GroupHosts::note_workers(Instant now) {
+    had_workers_at_ = now;
+    has_seen_workers_ = true;
 }
 
 bool GroupHosts::is_gone(Instant now, MemberId member) const {
     if (member == membership_.self() || is_peer(member)) return false;
-    if (membership_.is_peer(member) || GV_MUTANT(inherit_at_once)) return true;
+    if (GV_MUTANT(inherit_at_once)) return true;
     const Member* const known = membership_.find(member);
-    return !active_at_.contains(member) && (known == nullptr || known->since + kSilence <= now);
+    return !active_at_.contains(member) &&
+           now >= (known == nullptr ? unknown_gone_at_ : known->since + kSilence);
 }
 
 std::vector<GroupHosts::Offer> GroupHosts::offers() const {

@@ -44,8 +44,8 @@ std::vector<wire::JobPart> answer_request(const JobStream& stream,
     return parts;
 }
 
-std::optional<wire::JobRequest> JobFetcher::request(const JobStream& stream, std::uint64_t last) {
-    const auto hole = stream.hole_from(position_);
+std::optional<wire::JobRequest> JobFetcher::request(std::optional<JobStream::Range> hole,
+                                                    std::uint64_t last) {
     if (!hole || hole->first > last) {
         position_ = 0;
         partials_.clear();
@@ -62,27 +62,27 @@ std::optional<wire::JobRequest> JobFetcher::request(const JobStream& stream, std
         .number = ++number_};
 }
 
-bool JobFetcher::take(JobStream& stream, const wire::JobPart& part) {
+void JobFetcher::take(JobStream& stream, const wire::JobPart& part,
+                      const std::function<void(const BatchEntry&)>& add) {
     if (part.skipped > 0) stream.skip({part.sequence - part.skipped, part.sequence - 1});
     // What the source lacks too waits for the next pass, which may have another source.
     if (ends_answer(part))
         position_ = part.first_job == 0 ? hole_end_ + 1 : std::max(position_, part.first_job);
-    if (part.topic.empty()) return false;
-    if (part.bytes.size() == part.total_bytes)
-        return stream.add(part.sequence, part.published_at, {part.topic, part.bytes});
+    if (part.topic.empty()) return;
+    if (part.bytes.size() == part.total_bytes) return add({part.topic, part.bytes});
     // One answer has no more parts than this, so only a faulty source reaches the limits.
     constexpr std::size_t kPartsMax = 2 * kFetchedBytesMax / kJobPartBytesMax;
     if (partials_.size() > kPartsMax) partials_.erase(std::prev(partials_.end()));
     auto& [head, overtakers] = partials_[part.sequence];
     if (part.offset < head.size() || part.offset > head.size() + 2 * kFetchedBytesMax ||
         part.offset % kJobPartBytesMax != 0)
-        return false;
+        return;
     overtakers.emplace(part.offset, part.bytes);
     while (const auto next = overtakers.extract(head.size()))
         head.insert(head.end(), next.mapped().begin(), next.mapped().end());
-    if (head.size() != part.total_bytes) return false;
+    if (head.size() != part.total_bytes) return;
     const auto whole = partials_.extract(part.sequence);
-    return stream.add(part.sequence, part.published_at, {part.topic, whole.mapped().head});
+    add({part.topic, whole.mapped().head});
 }
 
 }  // namespace grapevine::protocol

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -19,12 +20,16 @@ namespace grapevine::protocol {
 /// request, so the line sets the pace, and at most one answer is under way.
 class JobFetcher {
 public:
-    /// The request for the next hole that begins at or before `last`, without group and stream.
-    /// Nothing after the last hole; the next call then begins with the first one again.
-    [[nodiscard]] std::optional<wire::JobRequest> request(const JobStream& stream,
+    /// The search for the next hole begins here.
+    [[nodiscard]] std::uint64_t position() const { return position_; }
+    void seek(std::uint64_t sequence) { position_ = sequence; }
+    /// The request for that hole, up to `last`, without group and stream. Nothing after the last
+    /// hole; the search then begins with the first one again.
+    [[nodiscard]] std::optional<wire::JobRequest> request(std::optional<JobStream::Range> hole,
                                                           std::uint64_t last);
-    /// Returns whether the part has completed a job.
-    bool take(JobStream& stream, const wire::JobPart& part);
+    /// Calls `add` if the part has completed a job.
+    void take(JobStream& stream, const wire::JobPart& part,
+              const std::function<void(const BatchEntry&)>& add);
     [[nodiscard]] bool ends_answer(const wire::JobPart& part) const {
         return part.topic.empty() && part.request == number_;
     }

@@ -9,10 +9,6 @@
 namespace grapevine::protocol {
 namespace {
 
-std::size_t cost_of_job(const JobStream::Job& job) {
-    return job.event.view().size() - BatchEntry::kHeadBytes + JobStream::kJobOverheadBytes;
-}
-
 void append_row(std::vector<wire::JobSpan>& spans, std::uint64_t at, const wire::JobRow& row) {
     const bool continues = !spans.empty() && spans.back().last + 1 == at &&
                            spans.back().row == row && at - spans.back().first < kBegunJobsMax;
@@ -27,6 +23,8 @@ void append_row(std::vector<wire::JobSpan>& spans, std::uint64_t at, const wire:
 
 bool JobStream::extend(Range known) {
     if (known_.first != 0 && known.first >= known_.first && known.last <= known_.last) return false;
+    ++version_;
+    if (known.first < known_.first) filled_before_ = 0;
     known_.first = known_.first == 0 ? known.first : std::min(known_.first, known.first);
     known_.last = std::max(known_.last, known.last);
     return true;
@@ -42,11 +40,43 @@ bool JobStream::add(std::uint64_t sequence, WallTime published_at, const BatchEn
     if (finished_at(sequence) || jobs_.contains(sequence)) return false;
     extend({sequence, sequence});
     // A copy, because a small job would otherwise keep its whole run in memory.
-    const auto added =
-        jobs_.emplace_hint(jobs_.end(), sequence, Job{published_at, SharedBatch::of(event)});
-    totals_.bytes += cost_of_job(added->second);
+    jobs_.emplace_hint(jobs_.end(), sequence, Job{published_at, SharedBatch::of(event)});
+    for (std::size_t* const sum : {&totals_.bytes, &bytes_, &unstored_bytes_})
+        *sum += cost_of(event);
+    ++unstored_count_;
     cursor_ = std::min(cursor_, sequence);
+    stored_before_ = std::min(stored_before_, sequence);
     return true;
+}
+
+void JobStream::omit(std::uint64_t sequence) {
+    extend({sequence, sequence});
+}
+
+void JobStream::decline(std::uint64_t sequence) {
+    pass(sequence);
+    skip(std::exchange(passed_, {}));
+}
+
+void JobStream::note_stored(Range range) {
+    for (auto job = jobs_.lower_bound(range.first); job != jobs_.end() && job->first <= range.last;
+         ++job) {
+        if (std::exchange(job->second.is_stored, true)) continue;
+        unstored_bytes_ -= cost_of(job->second.event.front());
+        --unstored_count_;
+    }
+}
+
+std::map<std::uint64_t, JobStream::Job>::iterator JobStream::erase(
+    std::map<std::uint64_t, Job>::iterator job) {
+    const std::size_t cost = cost_of(job->second.event.front());
+    totals_.bytes -= cost;
+    bytes_ -= cost;
+    if (!job->second.is_stored) {
+        unstored_bytes_ -= cost;
+        --unstored_count_;
+    }
+    return jobs_.erase(job);
 }
 
 bool JobStream::finish(Range range) {
@@ -56,15 +86,14 @@ bool JobStream::finish(Range range) {
 
 bool JobStream::skip(Range range) {
     if (const auto had = finished_at(range.first); had && had->last >= range.last) return false;
+    ++version_;
     extend(range);
-    for (auto job = jobs_.lower_bound(range.first);
-         job != jobs_.end() && job->first <= range.last;) {
-        totals_.bytes -= cost_of_job(job->second);
-        job = jobs_.erase(job);
-    }
+    for (auto job = jobs_.lower_bound(range.first); job != jobs_.end() && job->first <= range.last;)
+        job = erase(job);
     for (auto row = rows_.lower_bound(range.first);
          row != rows_.end() && row->first <= range.last;) {
         count(row->second, -1);
+        ++totals_.finished;
         row = rows_.erase(row);
     }
     if (const auto before = finished_at(range.first - 1)) range.first = before->first;
@@ -85,6 +114,7 @@ bool JobStream::merge(std::uint64_t sequence, const wire::JobRow& row) {
         if (row <= *held) return false;
         count(*held, -1);
     }
+    ++version_;
     rows_[sequence] = row;
     count(row, 1);
     extend({sequence, sequence});
@@ -102,7 +132,38 @@ void JobStream::count(const wire::JobRow& row, int change) {
 }
 
 void JobStream::forget(std::uint64_t sequence) {
-    if (const auto job = jobs_.extract(sequence)) totals_.bytes -= cost_of_job(job.mapped());
+    const auto job = jobs_.find(sequence);
+    if (job == jobs_.end()) return;
+    erase(job);
+    // Between jobs and other topics in turn, these ranges would grow with the backlog.
+    if (const auto gap = finished_at(sequence - 1); gap && gap->first > begun_) {
+        finished_count_ -= gap->last - gap->first + 1;
+        finished_.erase(gap->first);
+        sequence = gap->first;
+    }
+    filled_before_ = std::min(filled_before_, sequence);
+}
+
+std::uint64_t JobStream::first_unstored() const {
+    if (unstored_count_ == 0) return 0;
+    auto job = jobs_.lower_bound(stored_before_);
+    while (job->second.is_stored) ++job;
+    return stored_before_ = job->first;
+}
+
+std::uint64_t JobStream::unfinished_from(std::uint64_t sequence) const {
+    const auto range = finished_at(sequence);
+    return range ? range->last + 1 : sequence;
+}
+
+std::uint64_t JobStream::count_unfinished(Range range) const {
+    range.first = unfinished_from(range.first);
+    if (range.first > range.last) return 0;
+    std::uint64_t count = range.last - range.first + 1;
+    for (auto each = finished_.lower_bound(range.first);
+         each != finished_.end() && each->first <= range.last; ++each)
+        count -= std::min(each->second, range.last) - each->first + 1;
+    return count;
 }
 
 std::uint64_t JobStream::next_to_begin() {
@@ -121,15 +182,17 @@ std::optional<JobStream::Range> JobStream::finished_at(std::uint64_t sequence) c
 
 std::optional<JobStream::Range> JobStream::hole_from(std::uint64_t sequence) const {
     if (!has_holes()) return std::nullopt;
-    std::uint64_t at = std::max(sequence, known_.first);
-    if (const auto range = finished_at(at)) at = range->last + 1;
+    const std::uint64_t lowest = std::max(filled_before_, known_.first);
+    std::uint64_t at = unfinished_from(std::max(sequence, lowest));
     auto job = jobs_.lower_bound(at);
     auto range = finished_.lower_bound(at);
     while (at <= known_.last) {
         const std::uint64_t next_job = job == jobs_.end() ? known_.last + 1 : job->first;
         const std::uint64_t next_range = range == finished_.end() ? known_.last + 1 : range->first;
-        if (at < std::min(next_job, next_range))
+        if (at < std::min(next_job, next_range)) {
+            if (sequence <= lowest) filled_before_ = at;
             return Range{at, std::min(next_job, next_range) - 1};
+        }
         at = 1 + (at == next_job ? (job++)->first : (range++)->second);
     }
     return std::nullopt;
@@ -180,6 +243,7 @@ void JobStream::check_invariants() const {
         lowest = last + 2;
     }
     assert(count == finished_count_);
+    assert(unstored_count_ <= jobs_.size() && unstored_bytes_ <= bytes_);
 }
 
 }  // namespace grapevine::protocol

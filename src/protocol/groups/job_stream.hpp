@@ -16,6 +16,7 @@ namespace grapevine::protocol {
 struct JobTotals {
     std::size_t bytes = 0;
     std::map<MemberId, std::uint32_t> load;  ///< By holder: the rows that do not rest.
+    std::uint64_t finished = 0;              ///< Begun jobs that were finished, on any host.
 };
 
 /// One publisher's jobs of one group: their state, which members merge, and the copies here.
@@ -29,6 +30,7 @@ public:
     struct Job {
         WallTime published_at;
         SharedBatch event;
+        bool is_stored = false;  ///< Our disk has the job.
     };
     struct Range {
         std::uint64_t first = 0;
@@ -36,6 +38,10 @@ public:
     };
     /// The memory of a job besides its topic and payload: a node of a map, and two allocations.
     static constexpr std::size_t kJobOverheadBytes = 160;
+
+    [[nodiscard]] static std::size_t cost_of(const BatchEntry& event) {
+        return event.topic.size() + event.payload.size() + kJobOverheadBytes;
+    }
 
     /// `totals` outlives it.
     explicit JobStream(JobTotals& totals) : totals_(totals) {}
@@ -50,16 +56,28 @@ public:
     bool skip(Range range);
     /// This event is no job. That is stored only if a job follows it.
     void pass(std::uint64_t sequence);
-    /// Frees our copy, which leaves a hole.
+    /// This event is a job, of which we keep no copy.
+    void omit(std::uint64_t sequence);
+    /// Our own event is no job after all, although other members take it for one.
+    void decline(std::uint64_t sequence);
+    /// Frees our copy, and the events without a job directly before it. That leaves a hole.
     void forget(std::uint64_t sequence);
+    /// Our disk has the jobs of this range.
+    void note_stored(Range range);
 
     /// The oldest job here without a row. Returns 0 if every job has a row.
     [[nodiscard]] std::uint64_t next_to_begin();
+    /// The oldest job here that our disk lacks. Returns 0 if there is none.
+    [[nodiscard]] std::uint64_t first_unstored() const;
+    [[nodiscard]] std::uint64_t count_unfinished(Range range) const;
+    /// The first event from this one on that is not finished.
+    [[nodiscard]] std::uint64_t unfinished_from(std::uint64_t sequence) const;
     /// The finished events around this one.
     [[nodiscard]] std::optional<Range> finished_at(std::uint64_t sequence) const;
     [[nodiscard]] std::optional<Range> hole_from(std::uint64_t sequence) const;
-    [[nodiscard]] bool has_holes() const {
-        return finished_count_ + jobs_.size() <= known_.last - known_.first;
+    [[nodiscard]] bool has_holes() const { return count_unfinished() > jobs_.size(); }
+    [[nodiscard]] std::uint64_t count_unfinished() const {
+        return known_.first == 0 ? 0 : known_.last - known_.first + 1 - finished_count_;
     }
     /// The whole state.
     [[nodiscard]] std::vector<wire::JobSpan> spans() const;
@@ -71,10 +89,18 @@ public:
     [[nodiscard]] const std::map<std::uint64_t, wire::JobRow>& rows() const { return rows_; }
     [[nodiscard]] const wire::JobRow* row(std::uint64_t at) const { return find_value(rows_, at); }
     [[nodiscard]] const std::map<MemberId, std::uint32_t>& load() const { return load_; }
+    /// No job after this sequence has begun or is finished.
+    [[nodiscard]] std::uint64_t begun() const { return begun_; }
+    /// Rises with each change of the state.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+    [[nodiscard]] std::size_t unstored_bytes() const { return unstored_bytes_; }
+    [[nodiscard]] std::size_t unstored_count() const { return unstored_count_; }
     void check_invariants() const;
 
 private:
     void count(const wire::JobRow& row, int change);
+    std::map<std::uint64_t, Job>::iterator erase(std::map<std::uint64_t, Job>::iterator job);
 
     JobTotals& totals_;
     Range known_;                                      ///< Zeros before the first `extend`.
@@ -86,6 +112,13 @@ private:
     Range passed_;
     std::uint64_t begun_ = 0;   ///< Finished ranges that begin later have no job in them.
     std::uint64_t cursor_ = 0;  ///< The jobs here before it have rows.
+    std::uint64_t version_ = 0;
+    std::size_t bytes_ = 0;
+    std::size_t unstored_bytes_ = 0;
+    std::size_t unstored_count_ = 0;
+    // These two spare searches the walk over all copies.
+    mutable std::uint64_t stored_before_ = 0;  ///< Our disk has the jobs here before it.
+    mutable std::uint64_t filled_before_ = 0;  ///< There is no hole before it.
 };
 
 }  // namespace grapevine::protocol

@@ -95,10 +95,12 @@ TEST(JobStreamModel, fetching_over_a_lossy_line_brings_all_that_the_source_has) 
         copy.extend({1, kEvents});
         JobFetcher fetcher;
         for (int round = 0; round < 2000; ++round) {
-            const auto request = fetcher.request(copy, kEvents);
+            const auto request = fetcher.request(copy.hole_from(fetcher.position()), kEvents);
             if (!request) continue;
             for (const wire::JobPart& part : answer_request(source, *request)) {
-                if (!random.chance(0.1)) fetcher.take(copy, part);
+                if (random.chance(0.1)) continue;
+                fetcher.take(copy, part,
+                             [&](const BatchEntry& job) { copy.add(part.sequence, {}, job); });
             }
         }
         ASSERT_EQ(copy.jobs().size(), source.jobs().size());

@@ -8,10 +8,21 @@ namespace grapevine {
 /// Groups of one overlay. A host's workers for all of them fit one value of its record.
 /// At the limit: a new one is refused.
 inline constexpr std::size_t kGroupsMax = 32;
-/// The unfinished jobs of one group, as a multiple of `retention_bytes`. A new group begins with
-/// the whole retention, which must not fill it.
-/// At the limit: the oldest jobs are dropped.
-inline constexpr std::size_t kGroupRetentionsMax = 4;
+/// The copies of jobs in memory, of all groups together, as a multiple of `retention_bytes`.
+/// At the limit: the newest ones are freed, and later read from a disk.
+inline constexpr std::size_t kJobCacheRetentions = 4;
+/// Jobs of one group that this host has published, and not yet stored.
+/// At the limit: publishers are refused as busy.
+inline constexpr std::size_t kUnstoredJobBytesMax = std::size_t{32} << 20U;
+/// Free space that jobs leave on the disk, or a tenth of the file system if that is less.
+/// At the limit: publishers are refused. Standbys stop at twice as much.
+inline constexpr std::uint64_t kDiskReserveBytes = std::uint64_t{256} << 20U;
+/// Reads of stored jobs that wait for the disk.
+/// At the limit: the read is tried again in the next round.
+inline constexpr std::size_t kJobReadsMax = 16;
+/// Keys of the shared map that record the finished jobs of ended streams.
+/// At the limit: the oldest is deleted.
+inline constexpr std::size_t kFinishedStreamsMax = 4096;
 /// Workers of one group on one host.
 /// At the limit: refused.
 inline constexpr std::size_t kGroupWorkersMax = 1024;

@@ -21,9 +21,11 @@ inline constexpr std::string_view kConfigKey = "gv.config";
 inline constexpr std::string_view kStreamsKey = "gv.streams";
 /// The groups for which it has workers (groups/groups.hpp). Users do not see it.
 inline constexpr std::string_view kGroupsKey = "gv.groups";
+/// Why it is a poor standby for jobs (groups/standbys.hpp). Users do not see it.
+inline constexpr std::string_view kDiskKey = "gv.disk";
 
 inline bool is_hidden_key(std::string_view key) {
-    return key == kStreamsKey || key == kGroupsKey;
+    return key == kStreamsKey || key == kGroupsKey || key == kDiskKey;
 }
 
 inline bool is_reserved_key(std::string_view key) {

@@ -21,7 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 // Raise it when a release would misread what its successor stores.
-constexpr int kSchemaVersion = 2;
+constexpr int kSchemaVersion = 3;
 // Identifies the file for `file` and for people with a hex dump: "GRPV".
 constexpr int kApplicationId = 0x47525056;
 constexpr int kBusyTimeoutMs = 1000;
@@ -39,6 +39,12 @@ constexpr const char* kWriteSettings =
     "PRAGMA synchronous=FULL;"
     "PRAGMA wal_autocheckpoint=256;"
     "PRAGMA journal_size_limit=1048576;";
+
+// FAST overwrites erased values only where that costs no further write.
+constexpr const char* kJobSettings = "PRAGMA secure_delete=FAST;";
+constexpr std::uint64_t kPageBytes = 4096;
+// One `shrink` moves at most 8 MiB, which delays the next write by some milliseconds.
+constexpr int kShrunkPages = 2048;
 
 // Not WITHOUT ROWID, where a row above 1,002 bytes takes a page of its own.
 constexpr const char* kSchema =
@@ -265,6 +271,7 @@ struct Store::State {
         GV_TRY_VOID(check_integrity());
         GV_TRY_VOID(check_schema());
         sqlite3_db_config(database.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
+        if (kind == Kind::jobs) GV_TRY_VOID(run(kJobSettings));
         return run(kWriteSettings);
     }
 
@@ -272,6 +279,11 @@ struct Store::State {
     Outcome<void> create_from(State& source) {
         GV_TRY_VOID(make_private_file(file));
         GV_TRY_VOID(connect());
+        if (source.kind == Kind::jobs) {
+            GV_TRY_VOID(
+                run(fmt::format("PRAGMA page_size={}; PRAGMA auto_vacuum=INCREMENTAL", kPageBytes)
+                        .c_str()));
+        }
         GV_TRY_VOID(run(fmt::format("PRAGMA journal_mode=OFF; BEGIN; {} PRAGMA user_version={};"
                                     "PRAGMA application_id={};",
                                     kSchema, source.version, kApplicationId)
@@ -322,7 +334,8 @@ struct Store::State {
         if (old_tables == 0) return {};
         GV_TRY_VOID(run("PRAGMA wal_checkpoint(TRUNCATE)"));
         GV_TRY_VOID(write_draft());
-        for (Statement* each : {&get, &list, &overwrite, &put, &erase, &clear}) each->reset();
+        for (Statement* each : {&get, &list, &overwrite, &put, &erase, &erase_range, &clear})
+            each->reset();
         database.reset();
         GV_TRY_VOID(install_draft(file, file));
         GV_TRY_VOID(open_checked());
@@ -380,7 +393,7 @@ struct Store::State {
         get = GV_TRY(prepare("SELECT value FROM entries WHERE bucket=?1 AND key=?2"));
         list =
             GV_TRY(prepare("SELECT key, value FROM entries WHERE bucket=?1 AND key>=?2"
-                           " ORDER BY key LIMIT ?3"));
+                           " AND key<=?4 ORDER BY key LIMIT ?3"));
         // A value of the same size changes one page. Any other gets a new row, because SQLite joins
         // pages when rows are deleted, but not when they shrink.
         overwrite =
@@ -388,6 +401,8 @@ struct Store::State {
                            " WHERE bucket=?1 AND key=?2 AND length(value)=length(?3)"));
         put = GV_TRY(prepare("REPLACE INTO entries VALUES(?1, ?2, ?3)"));
         erase = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key=?2"));
+        erase_range =
+            GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key BETWEEN ?2 AND ?3"));
         clear = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1"));
         return {};
     }
@@ -401,6 +416,7 @@ struct Store::State {
     }
 
     Outcome<void> write(const StoreWrite& change) {
+        if (!change.last_key.empty()) return write_with(erase_range, change);
         if (!change.value) return write_with(change.key.empty() ? clear : erase, change);
         GV_TRY_VOID(write_with(overwrite, change));
         if (sqlite3_changes(database.get()) > 0) return {};
@@ -411,6 +427,7 @@ struct Store::State {
         const Use use(statement);
         use.bind(1, change.bucket);
         if (statement != clear) use.bind(2, change.key);
+        if (statement == erase_range) use.bind(3, change.last_key);
         if (change.value) use.bind(3, *change.value);
         if (use.step() == SQLITE_DONE) return {};
         return std::unexpected(refuse(database.get(), file));
@@ -453,17 +470,20 @@ struct Store::State {
     Statement overwrite;
     Statement put;
     Statement erase;
+    Statement erase_range;
     Statement clear;
+    Kind kind = Kind::state;
     int version = kSchemaVersion;
     Durability current = Durability::flush;
     /// The log may have lazy writes, also of an earlier process, that are not on the disk.
     bool has_unsynced = true;
 };
 
-Outcome<Store> Store::open(const fs::path& folder) {
+Outcome<Store> Store::open(const fs::path& folder, Kind kind) {
     GV_TRY_VOID(make_private_directory(folder));
     auto state = std::make_unique<State>();
-    state->file = folder / "state.db";
+    state->kind = kind;
+    state->file = folder / (kind == Kind::state ? "state.db" : "jobs.db");
     state->lock = GV_TRY(lock_folder(folder));
     if (GV_TRY(is_first_start(state->file))) {
         GV_TRY_VOID(state->write_draft());
@@ -495,11 +515,14 @@ Outcome<std::optional<Bytes>> Store::get(std::string_view bucket, std::string_vi
 }
 
 Outcome<std::vector<StoreEntry>> Store::list(std::string_view bucket, std::string_view from,
-                                             std::size_t count_max) const {
+                                             std::size_t count_max, std::string_view to) const {
     const Use use(state_->list);
     use.bind(1, bucket);
     use.bind(2, from);
     sqlite3_bind_int64(use.statement, 3, static_cast<std::int64_t>(count_max));
+    // SQLite sorts a blob after every text.
+    const Bytes no_end;
+    to.empty() ? use.bind(4, no_end) : use.bind(4, to);
     std::vector<StoreEntry> entries;
     for (;;) {
         const int code = use.step();
@@ -526,6 +549,27 @@ Outcome<std::vector<std::string>> Store::buckets() const {
 
 bool Store::is_current() const {
     return state_->version == kSchemaVersion;
+}
+
+int Store::schema() const {
+    return state_->version;
+}
+
+Outcome<std::uint64_t> Store::unused_bytes() const {
+    return kPageBytes *
+           static_cast<std::uint64_t>(GV_TRY(state_->read_number("PRAGMA freelist_count")));
+}
+
+Outcome<void> Store::shrink() {
+    const int unused = GV_TRY(state_->read_number("PRAGMA freelist_count"));
+    if (unused < kShrunkPages || 2 * unused < GV_TRY(state_->read_number("PRAGMA page_count")))
+        return {};
+    return state_->run(
+        fmt::format("PRAGMA incremental_vacuum({}); PRAGMA wal_checkpoint", kShrunkPages).c_str());
+}
+
+Outcome<void> Store::scrub() {
+    return state_->run("PRAGMA incremental_vacuum; PRAGMA wal_checkpoint(TRUNCATE)");
 }
 
 Outcome<void> Store::migrate(std::span<const StoreWrite> writes) {

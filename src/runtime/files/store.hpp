@@ -27,6 +27,7 @@ struct StoreWrite {
     std::string bucket;
     std::string key;
     std::optional<Bytes> value;
+    std::string last_key{};  ///< If it is not empty, all keys from `key` to this one are erased.
 };
 
 struct StoreEntry {
@@ -49,7 +50,10 @@ struct StoreEntry {
 /// KiB, whatever the size of the database.
 class Store {
 public:
-    static Outcome<Store> open(const std::filesystem::path& folder);
+    /// `state` is the file state.db. `jobs` is jobs.db, which can give free pages back.
+    enum class Kind : std::uint8_t { state, jobs };
+
+    static Outcome<Store> open(const std::filesystem::path& folder, Kind kind = Kind::state);
 
     Store(Store&&) noexcept;
     Store& operator=(Store&&) noexcept;
@@ -58,16 +62,19 @@ public:
     [[nodiscard]] Outcome<std::optional<Bytes>> get(std::string_view bucket,
                                                     std::string_view key) const;
 
-    /// Ordered by key, byte by byte: at most `count_max`, beginning with the key `from`.
+    /// Ordered by key, byte by byte: at most `count_max`, beginning with the key `from`, and ending
+    /// with `to` unless that is empty.
     [[nodiscard]] Outcome<std::vector<StoreEntry>> list(
         std::string_view bucket, std::string_view from = {},
-        std::size_t count_max = std::numeric_limits<std::ptrdiff_t>::max()) const;
+        std::size_t count_max = std::numeric_limits<std::ptrdiff_t>::max(),
+        std::string_view to = {}) const;
 
     /// The names of the buckets that have entries, in order.
     [[nodiscard]] Outcome<std::vector<std::string>> buckets() const;
 
     /// Whether the database has the present schema, which is its `user_version`.
     [[nodiscard]] bool is_current() const;
+    [[nodiscard]] int schema() const;
     /// Copies a database that is not current to `state.db.before-SCHEMA`. Then it applies the
     /// writes and takes the present schema, in one flushed transaction. After a refusal, close the
     /// store.
@@ -76,6 +83,14 @@ public:
     /// If it refuses (disk full, input or output error), nothing of it has happened, and a later
     /// call may succeed. A flush also covers all earlier writes, even if it changes nothing.
     Outcome<void> apply(std::span<const StoreWrite> writes, Durability durability);
+
+    // -- For `Kind::jobs` --
+    /// The bytes of the file that new values can use.
+    [[nodiscard]] Outcome<std::uint64_t> unused_bytes() const;
+    /// If most of a large file is unused, gives a part of that back to the file system.
+    Outcome<void> shrink();
+    /// Removes erased values from the file and its log.
+    Outcome<void> scrub();
 
 private:
     struct State;

@@ -44,6 +44,28 @@ Store open_at(const fs::path& folder) {
     return std::move(*store);
 }
 
+TEST(Store, a_range_of_keys_is_listed_and_erased) {
+    const auto folder = temporary();
+    Store store = open_at(folder.path());
+    ASSERT_TRUE(apply(store, {put("a", "1"), put("b", "2"), put("c", "3"), put("d", "4")}));
+    EXPECT_EQ(store.list("bucket", "b", 10, "c")->size(), 2U);
+    ASSERT_TRUE(apply(store, {{"bucket", "b", std::nullopt, "c"}}));
+    EXPECT_EQ(*store.list("bucket"),
+              (std::vector<StoreEntry>{{"a", bytes_of("1")}, {"d", bytes_of("4")}}));
+}
+
+TEST(Store, a_file_of_jobs_gives_its_space_back) {
+    const auto folder = temporary();
+    Store store = Store::open(folder.path(), Store::Kind::jobs).value();
+    for (int row = 10; row < 42; ++row)
+        ASSERT_TRUE(apply(store, {put(std::to_string(row), std::string(1U << 20U, 'x'))}));
+    ASSERT_TRUE(apply(store, {{"bucket", "10", std::nullopt, "40"}}));
+    EXPECT_GT(*store.unused_bytes(), 30U << 20U);
+    for (int step = 0; step < 4; ++step) ASSERT_TRUE(store.shrink());
+    EXPECT_LT(fs::file_size(folder.path() / "jobs.db"), 10U << 20U);
+    EXPECT_EQ(store.list("bucket")->size(), 1U);
+}
+
 // Runs `body` in a child, because it changes what only a process as a whole can change (user,
 // mounts). 0 is success; 77 says that this system does not allow the experiment.
 int in_child(const std::function<int()>& body) {

@@ -183,29 +183,6 @@ TEST_F(WorkerGroups, jobs_that_are_queued_behind_a_stuck_one_move_to_another_hos
     EXPECT_EQ(groups.count_unfinished(), 1U);
 }
 
-TEST_F(WorkerGroups, a_full_group_drops_and_counts_its_oldest_jobs_after_a_warning) {
-    define();
-    const std::size_t bytes = 10'000;
-    const auto fitting = static_cast<int>(view(0).bytes_max / (bytes + 9 + 160));
-    publish(fitting / 2, bytes);
-    EXPECT_EQ(conditions(0), Texts{});
-    publish(fitting - fitting / 2, bytes);
-    EXPECT_EQ(conditions(0), Texts{"group_backlog warning"});
-    EXPECT_EQ(view(0).dropped, 0U);
-    publish(1, bytes);
-    EXPECT_EQ(conditions(0), (Texts{"group_backlog warning", "group_dropping warning"}));
-    publish(100, bytes);
-    for (HostIndex host = 0; host < 3; ++host) EXPECT_LE(view(host).bytes, view(host).bytes_max);
-    groups.hire(2, {.slots = 8});
-    world.run_for(20s);
-    const std::uint64_t dropped = view(0).dropped + view(1).dropped + view(2).dropped;
-    EXPECT_EQ(groups.count_unfinished(), dropped);
-    EXPECT_LT(dropped, 110U);
-    EXPECT_EQ(groups.fate(dropped - 1).done, 0U);
-    EXPECT_EQ(groups.fate(dropped).done, 1U);
-    EXPECT_EQ(conditions(0), Texts{"group_dropping warning"});
-}
-
 TEST_F(WorkerGroups, a_group_pages_only_if_it_has_had_workers_after_its_first_hour) {
     define();
     publish(1);
@@ -318,6 +295,8 @@ TEST_F(WorkerGroups, nonsense_of_a_member_breaks_no_invariant) {
         }
         send(note);
         send(wire::testing::sample_job_part(random));
+        send(wire::JobBacklog{.jobs = random.below(1000), .bytes = random.next()});
+        send(wire::JobStored{.first = 1 + random.below(9), .last = 9, .is_request = true});
         send(wire::JobRequest{.first = 1 + random.below(100), .last = 200, .offset = 1800});
         world.run_for(10ms);
     }

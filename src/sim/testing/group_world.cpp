@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "sim/job_store.hpp"
 #include "sim/testing.hpp"
 
 namespace grapevine::sim {
@@ -17,10 +18,6 @@ Bytes payload_of_job(GroupWorld::JobNumber job, std::size_t bytes) {
     Random random(job);
     while (payload.size() < bytes) payload.push_back(static_cast<std::uint8_t>(random.next()));
     return payload;
-}
-
-GroupWorld::JobNumber number_in(ByteView payload) {
-    return Reader(payload).integer<std::uint64_t>("job").value();
 }
 
 /// Gives the groups of a host one input.
@@ -39,7 +36,7 @@ GroupWorld::GroupWorld(WorldConfig config) : world(std::move(config)) {
     });
     world.on_deliver([this](HostIndex host, const protocol::Event& event) {
         if (event.topic != "order.new") return;
-        const auto job = only_at_.find(number_in(*event.payload));
+        const auto job = only_at_.find(JobLedger::number_in(*event.payload));
         if (job != only_at_.end() && job->second != host) only_at_.erase(job);
     });
 }
@@ -107,7 +104,7 @@ void GroupWorld::close(std::size_t worker) {
 void GroupWorld::kill(std::size_t worker) {
     Worker& killed = workers_[worker];
     killed.has_ended = true;
-    for (const auto& [id, job] : killed.running) fates_[killed.program.group][job].may_begin = true;
+    for (const auto& [id, job] : killed.running) allow_start(fates_[killed.program.group][job]);
     remove(killed, Departure::lost);
 }
 
@@ -115,11 +112,14 @@ void GroupWorld::begin(HostIndex host, const protocol::Assignment& assignment) {
     const auto worker = std::ranges::find(workers_, assignment.worker, &Worker::id);
     const Program& program = worker->program;
     const ByteView payload = assignment.job.event.front().payload;
-    const JobNumber job = number_in(payload);
+    const JobNumber job = JobLedger::number_in(payload);
     Fate& fate = fates_[program.group][job];
     if (!std::ranges::equal(payload, payload_of_job(job, payload.size())))
         finding_ = fmt::format("job {} has another payload", job);
-    if (!fate.may_begin && !fate.is_excused && finding_.empty()) {
+    if (job < deleted_before_) finding_ = fmt::format("the deleted job {} begins", job);
+    if (!fate.may_begin && fate.excuses > 0) {
+        --fate.excuses;
+    } else if (!fate.may_begin && finding_.empty()) {
         finding_ = fmt::format("{}: job {} of {} begins on host {}, after host {} at {}",
                                seconds(world.now().time_since_epoch()), job, program.group, host,
                                fate.last_host, seconds(fate.begun_at.time_since_epoch()));
@@ -129,7 +129,8 @@ void GroupWorld::begin(HostIndex host, const protocol::Assignment& assignment) {
     const bool hangs = program.hangs && program.hangs(job, assignment.attempt);
     const bool fails = program.fails && program.fails(job, assignment.attempt);
     fate = {fate.begun + 1, fate.done,    assignment.attempt,       host,
-            world.now(),    fate.done_at, hangs && program.timeout, fate.is_excused};
+            world.now(),    fate.done_at, hangs && program.timeout, fate.excuses,
+            fate.was_split};
     worker->running[assignment.id] = job;
     if (hangs) return;
     const auto number = static_cast<std::size_t>(worker - workers_.begin());
@@ -139,22 +140,62 @@ void GroupWorld::begin(HostIndex host, const protocol::Assignment& assignment) {
         busy.running.erase(id);
         (fails ? busy.failed : busy.done).push_back(id);
         Fate& ended = fates_[busy.program.group][job];
-        ended.may_begin |= fails;
+        if (fails) allow_start(ended);
         if (!fails && ended.done++ == 0) ended.done_at = world.now();
         report(busy);
     });
 }
 
+/// A job that runs on both sides of a partition can fail on both.
+void GroupWorld::allow_start(Fate& fate) {
+    if (std::exchange(fate.may_begin, true) && fate.was_split) ++fate.excuses;
+}
+
 // -- Publishers and faults --
+
+void GroupWorld::declare(HostIndex host, const std::string& group) {
+    fates_[group];
+    const auto declared = with_groups(world, host, [&](protocol::Groups& groups, Instant now) {
+        return groups.declare(now, {group, kPattern}, {});
+    });
+    if (!declared) finding_ = describe(declared.error());
+}
+
+void GroupWorld::retire(HostIndex host) {
+    const auto retired = with_groups(world, host, [&](protocol::Groups& groups, Instant now) {
+        return groups.retire(now, groups.all().begin()->first);
+    });
+    if (!retired) finding_ = describe(retired.error());
+}
+
+void GroupWorld::note_deletion() {
+    for (; deleted_before_ < published_at_.size(); ++deleted_before_) lost_.insert(deleted_before_);
+}
 
 GroupWorld::JobNumber GroupWorld::publish(HostIndex host, std::size_t bytes) {
     const JobNumber job = published_at_.size();
     published_at_.push_back(world.now());
+    const auto room =
+        world.overlay(host).node().groups().check_room(world.clock(host), "order.new");
+    last_refusal_ = room ? std::nullopt : std::optional(room.error());
+    if (!room) {
+        lost_.insert(job);
+        return job;
+    }
     only_at_[job] = host;
-    if (!world.publish(host, "order.new", payload_of_job(job, bytes)) ||
-        !world.publish(host, "other", {1}))
-        finding_ = "a publisher was refused";
+    const auto sequence = world.publish(host, "order.new", payload_of_job(job, bytes));
+    if (!sequence || !world.publish(host, "other", {1})) finding_ = "a publisher was refused";
+    const wire::StreamId stream{world.member_of(host), world.overlay(host).node().bus().epoch()};
+    if (sequence) ledger_.published(host, job, {stream, *sequence});
     return job;
+}
+
+bool GroupWorld::await_responses(HostIndex host, Duration limit) {
+    const auto has_responses = [&] {
+        ledger_.collect();
+        return !ledger_.is_waiting(host);
+    };
+    return world.run_until(has_responses, limit, std::chrono::milliseconds(1));
 }
 
 void GroupWorld::flood(HostIndex host) {
@@ -181,11 +222,25 @@ void GroupWorld::stop(HostIndex host, Crash end) {
     world.run_until(is_handed_over, std::chrono::seconds(2), std::chrono::milliseconds(20));
     world.leave(host);
     world.run_for(std::chrono::milliseconds(300));
+    with_groups(world, host, [](protocol::Groups& groups, Instant now) {
+        groups.close(now);
+        return true;
+    });
+    world.run_until([&] { return world.overlay(host).node().groups().is_stored(); },
+                    std::chrono::seconds(1), std::chrono::milliseconds(20));
+    ledger_.abandon(host);
     world.kill(host, end);
     stopping_.erase(host);
 }
 
 void GroupWorld::crash(HostIndex host, Crash crash) {
+    const std::vector<JobNumber> unanswered = ledger_.abandon(host);
+    // The only disk of a job is that of its publisher, until a standby has it too.
+    if (crash == Crash::disk_lost && !world.overlay(host).settings().jobs.is_ephemeral) {
+        for (const auto& [job, publisher] : only_at_) {
+            if (publisher == host) lost_.insert(job);
+        }
+    }
     world.kill(host, crash);
     for (std::size_t number = 0; number < workers_.size(); ++number) {
         if (workers_[number].host != host) continue;
@@ -193,24 +248,52 @@ void GroupWorld::crash(HostIndex host, Crash crash) {
         if (crash != Crash::process) kill(number);
     }
     for (auto& [group, jobs] : fates_) {
-        for (auto& [job, fate] : jobs) fate.may_begin |= fate.last_host == host && is_recent(fate);
+        for (auto& [job, fate] : jobs) {
+            if (fate.last_host == host && is_recent(fate)) allow_start(fate);
+        }
     }
-    for (const auto& [job, publisher] : only_at_) {
-        if (publisher == host) lost_.insert(job);
+    for (const JobNumber job : unanswered) {
+        if (only_at_.contains(job)) lost_.insert(job);
+    }
+    audit();
+}
+
+void GroupWorld::cut_power(Crash crash) {
+    for (const HostIndex host : world.members()) {
+        for (const JobNumber job : ledger_.abandon(host)) lost_.insert(job);
+    }
+    for (const HostIndex host : world.members()) this->crash(host, crash);
+}
+
+bool GroupWorld::is_done(const JobLedger::Entry& entry) const {
+    const auto* const jobs = find_value(fates_, entry.first);
+    const Fate* const fate = jobs != nullptr ? find_value(*jobs, entry.second) : nullptr;
+    return fate != nullptr && fate->done > 0;
+}
+
+void GroupWorld::audit() {
+    const std::set<JobLedger::Entry> stored = ledger_.stored();
+    for (const JobLedger::Entry& entry : ledger_.accepted()) {
+        if (is_done(entry) || stored.contains(entry) || lost_.contains(entry.second)) continue;
+        finding_ = fmt::format("{}: the accepted job {} of {} is on no disk",
+                               seconds(world.now().time_since_epoch()), entry.second, entry.first);
     }
 }
 
 void GroupWorld::excuse_partition() {
     for (auto& [group, jobs] : fates_) {
         // A finished job is in the backlog again if a crash has lost its answer.
-        for (JobNumber job = 0; job < published_at_.size(); ++job)
-            jobs[job].is_excused |= is_recent(jobs[job]) || jobs[job].may_begin;
+        for (JobNumber job = 0; job < published_at_.size(); ++job) {
+            Fate& fate = jobs[job];
+            if (!is_recent(fate) && !fate.may_begin) continue;
+            ++fate.excuses;
+            fate.was_split = true;
+        }
     }
 }
 
-// A second is ample for a note and its repetitions.
 bool GroupWorld::is_recent(const Fate& fate) const {
-    return fate.done == 0 || world.now() < fate.done_at + std::chrono::seconds(1);
+    return fate.done == 0 || world.now() < fate.done_at + spread_time;
 }
 
 // -- Results --
@@ -219,7 +302,7 @@ std::size_t GroupWorld::count_unfinished() const {
     std::size_t count = 0;
     for (const auto& [group, jobs] : fates_) {
         for (JobNumber job = 0; job < published_at_.size(); ++job) {
-            if (!lost_.contains(job) && (!jobs.contains(job) || jobs.at(job).done == 0)) ++count;
+            if (!lost_.contains(job) && !is_done({group, job})) ++count;
         }
     }
     return count;
@@ -228,12 +311,15 @@ std::size_t GroupWorld::count_unfinished() const {
 std::string GroupWorld::finish(Duration limit) {
     constexpr Duration kStep = std::chrono::milliseconds(500);
     if (!world.run_until([&] { return count_unfinished() == 0; }, limit, kStep))
-        return fmt::format("{} jobs are lost", count_unfinished());
+        return fmt::format("{} jobs are lost; {}", count_unfinished(), finding_);
     world.run_for(protocol::GroupHosts::kSilence + std::chrono::seconds(10));
     for (const HostIndex host : world.members()) {
-        for (const auto& [id, entry] : world.overlay(host).node().groups().all()) {
-            if (entry.group->status(world.clock(host)).bytes > 0)
+        for (const auto& [id, group] : world.overlay(host).node().groups().all()) {
+            if (group->status(world.clock(host)).bytes > 0)
                 return fmt::format("host {} keeps jobs", host);
+        }
+        for (const auto& [id, stored] : JobStore::load(world.disk(host)).groups) {
+            if (stored.has_jobs()) return fmt::format("the disk of host {} keeps jobs", host);
         }
     }
     return finding_ + violations_of(world);
@@ -249,7 +335,7 @@ Duration GroupWorld::slowest() const {
 }
 
 const protocol::Group& GroupWorld::group(HostIndex host) const {
-    return *world.overlay(host).node().groups().all().begin()->second.group;
+    return *world.overlay(host).node().groups().all().begin()->second;
 }
 
 // -- Scenarios --
@@ -261,7 +347,9 @@ using std::chrono::milliseconds;
 /// A few hosts with two groups, and one fault after the other under a flow of jobs.
 class Weather {
 public:
-    explicit Weather(std::uint64_t seed) : groups(config_of(seed)) {}
+    explicit Weather(std::uint64_t seed,
+                     std::size_t retention_bytes = protocol::ProtocolConfig().retention_bytes)
+        : groups(config_of(seed, retention_bytes)) {}
 
     bool start() {
         if (!start_and_converge(world_)) return false;
@@ -305,6 +393,32 @@ public:
         staff_[host].clear();
         staff(host);
     }
+    void disk_fault() {
+        const HostIndex host = pick_host();
+        switch (random_.below(4)) {
+            case 0:
+                groups.cut_power(random_.chance(0.5) ? Crash::torn : Crash::power);
+                world_.start_all(milliseconds(random_.below(5000)));
+                for (HostIndex each = 1; each < world_.size(); ++each) staff(each);
+                staff_[0].clear();
+                return world_.run_for(std::chrono::seconds(12));
+            case 1:
+                for (stopping_ = 0; stopping_ < world_.size(); ++stopping_) groups.stop(stopping_);
+                stopping_ = kNoHost;
+                world_.start_all(milliseconds(random_.below(5000)));
+                return world_.run_for(std::chrono::seconds(12));
+            case 2:
+                world_.disk_faults(host) = {milliseconds(random_.below(6000)), random_.chance(0.5)};
+                world_.run_for(std::chrono::seconds(10));
+                world_.disk_faults(host) = {};
+                return world_.run_for(std::chrono::seconds(6));
+            default:
+                for (int job = 0; job < 80; ++job) {
+                    groups.publish(host, 5000);
+                    world_.run_for(milliseconds(3));
+                }
+        }
+    }
     void replace(HostIndex host) {
         dismiss(host);
         restart(host, Crash::disk_lost);
@@ -323,8 +437,9 @@ public:
     bool has_failures = true;
 
 private:
-    static WorldConfig config_of(std::uint64_t seed) {
+    static WorldConfig config_of(std::uint64_t seed, std::size_t retention_bytes) {
         WorldConfig config = world_config(3 + seed % 3, protocol::Profile::lan, seed);
+        config.protocol.retention_bytes = retention_bytes;
         config.network.loss = seed % 2 == 0 ? 0 : 0.05;
         config.network.duplicate = 0.02;
         return config;
@@ -392,6 +507,23 @@ std::string groups_in_mild_weather(std::uint64_t seed) {
 
 std::string groups_in_harsh_weather(std::uint64_t seed) {
     return groups_in_weather(seed, 0.4);
+}
+
+std::string groups_on_bad_disks(std::uint64_t seed) {
+    Weather weather(seed, std::size_t{64} * 1024);
+    World& world = weather.groups.world;
+    // A lost note waits for the next round, and that for the next save.
+    if (world.config().network.loss > 0) weather.groups.spread_time = std::chrono::seconds(2);
+    if (!weather.start()) return "the hosts do not converge";
+    for (int fault = 0; fault < 10; ++fault) {
+        weather.pause();
+        if (world.random().chance(0.6)) {
+            weather.disk_fault();
+        } else {
+            world.random().chance(0.3) ? weather.harsh_fault() : weather.mild_fault();
+        }
+    }
+    return weather.finish();
 }
 
 std::string replaced_hosts(std::uint64_t seed) {

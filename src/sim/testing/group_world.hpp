@@ -8,13 +8,15 @@
 #include <string>
 #include <vector>
 
+#include "sim/testing/job_ledger.hpp"
 #include "sim/world.hpp"
 
 // Worlds with groups of workers. Scenarios return the first broken promise, or an empty text.
 namespace grapevine::sim {
 
 /// Runs workers as a library does, and checks the promise of groups: each job is done, and begins
-/// again only if its worker has failed, or its host has crashed or was out of reach for long.
+/// again only if its worker has failed, or its host has crashed or was out of reach for long. A
+/// job that was accepted is finished, deleted or stored whenever a host ends.
 class GroupWorld {
 public:
     using JobNumber = std::uint64_t;
@@ -36,7 +38,8 @@ public:
         Moment begun_at{};
         Moment done_at{};
         bool may_begin = true;
-        bool is_excused = false;
+        std::uint32_t excuses = 0;  ///< Each long partition allows one further start.
+        bool was_split = false;
     };
     static constexpr const char* kPattern = "order.*";
 
@@ -49,13 +52,25 @@ public:
     void kill(std::size_t worker);
     [[nodiscard]] bool has_ended(std::size_t worker) const { return workers_[worker].has_ended; }
 
-    /// Publishes one event that is a job of each group, and one that matches no group.
+    void declare(HostIndex host, const std::string& group = "mailers");
+    /// Retires the first group.
+    void retire(HostIndex host);
+    /// All jobs so far were deleted, so none of them may begin.
+    void note_deletion();
+
+    /// Publishes one event that is a job of each group, and one that matches no group. A job that
+    /// is refused is not owed.
     JobNumber publish(HostIndex host, std::size_t bytes = 40);
+    /// Runs until the publishers of this host have their responses.
+    bool await_responses(HostIndex host, Duration limit);
+    [[nodiscard]] const std::optional<Refusal>& last_refusal() const { return last_refusal_; }
     /// Events of another topic displace all others of this host from the retention.
     void flood(HostIndex host);
     /// A clean stop, as the daemon makes it. With `Crash::disk_lost`, a new host replaces it.
     void stop(HostIndex host, Crash end = Crash::process);
     void crash(HostIndex host, Crash crash);
+    /// All hosts end at once, with their workers.
+    void cut_power(Crash crash);
     /// The sides of a long partition may repeat the jobs that are unfinished at its start.
     void excuse_partition();
 
@@ -70,6 +85,8 @@ public:
     [[nodiscard]] const protocol::Group& group(HostIndex host) const;
 
     World world;
+    /// Other hosts and the disks know of a finished job after this time.
+    Duration spread_time = std::chrono::seconds(1);
 
 private:
     struct Worker {
@@ -85,6 +102,10 @@ private:
 
     /// Other hosts may not know yet that the job is done.
     [[nodiscard]] bool is_recent(const Fate& fate) const;
+    [[nodiscard]] bool is_done(const JobLedger::Entry& entry) const;
+    void allow_start(Fate& fate);
+    /// Checks that each accepted job is finished or on a disk.
+    void audit();
     void serve(std::size_t number);
     void connect(Worker& worker);
     void report(Worker& worker);
@@ -95,7 +116,11 @@ private:
     std::uint64_t last_id_ = 0;
     std::vector<Moment> published_at_;
     std::map<JobNumber, HostIndex> only_at_;  ///< The jobs that have not left their publisher.
-    std::set<JobNumber> lost_;                ///< Those of them whose publisher has crashed.
+    /// Jobs that are not owed: refused ones, deleted ones, and those that a crash may have taken.
+    std::set<JobNumber> lost_;
+    JobNumber deleted_before_ = 0;
+    JobLedger ledger_{world};
+    std::optional<Refusal> last_refusal_;
     std::set<HostIndex> stopping_;
     std::map<std::string, std::map<JobNumber, Fate>> fates_;
     std::string finding_;
@@ -106,6 +131,9 @@ private:
 std::string groups_in_mild_weather(std::uint64_t seed);
 /// Two groups under the faults of mild weather, crashes and long partitions.
 std::string groups_in_harsh_weather(std::uint64_t seed);
+/// Two groups with little memory under all those faults, bad disks, and stops and power cuts of all
+/// hosts.
+std::string groups_on_bad_disks(std::uint64_t seed);
 /// All daemons restart in turn with a backlog that has left the retention, while datagrams get
 /// lost.
 std::string restarts_with_a_backlog(std::uint64_t seed);

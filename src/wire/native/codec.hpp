@@ -54,6 +54,8 @@ enum class SectionType : std::uint8_t {
     job_note = 30,
     job_request = 31,
     job_part = 32,
+    job_backlog = 33,
+    job_stored = 34,
     padding = 0x80,
     admission = 0x82,
     introduction = 0x83,

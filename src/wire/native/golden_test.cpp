@@ -165,6 +165,10 @@ TEST(Golden, jobs) {
         "job_part_last", "the end of the answer to request 2, which began with job 11",
         JobPart{
             .group = GroupId(7), .stream = stream, .sequence = 301, .request = 2, .first_job = 11});
+    expect_section("job_backlog", "290 jobs of group 7 with 87,000 bytes are unfinished",
+                   JobBacklog{GroupId(7), stream, 290, 87'000, WallTime{1'700'000'000'000}});
+    expect_section("job_stored", "a request to store the jobs 11 to 300 of group 7",
+                   JobStored{GroupId(7), stream, 11, 300, true});
 }
 
 TEST(Golden, ranges_of_the_shared_state) {

@@ -83,4 +83,19 @@ void fields(auto& coder, Of<JobPart> auto& part) {
     coder.require("job.bytes", part.offset + part.bytes.size() <= part.total_bytes);
 }
 
+void fields(auto& coder, Of<JobBacklog> auto& backlog) {
+    coder.fixed("job.group", backlog.group);
+    stream_fields(coder, backlog.stream, "job.stream", "job.publisher");
+    coder.varint("job.jobs", backlog.jobs, kJobSequenceMax);
+    coder.varint("job.bytes", backlog.bytes);
+    coder.fixed("job.oldest", backlog.oldest.unix_ms);
+}
+
+void fields(auto& coder, Of<JobStored> auto& stored) {
+    coder.fixed("job.group", stored.group);
+    stream_fields(coder, stored.stream, "job.stream", "job.publisher");
+    job_range_fields(coder, stored);
+    coder.flag("job.is_request", stored.is_request);
+}
+
 }  // namespace grapevine::wire

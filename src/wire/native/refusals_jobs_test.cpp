@@ -49,6 +49,9 @@ TEST(JobRefusals, sequences_are_limited) {
     EXPECT_EQ(broken_field(JobRequest{{}, kStream, 0, 1}), "job.first");
     EXPECT_EQ(broken_field(JobPart{{}, kStream, 5, 4}), "");
     EXPECT_EQ(broken_field(JobPart{{}, kStream, 5, 5}), "job.skipped");
+    EXPECT_EQ(broken_field(JobBacklog{{}, kStream, kJobSequenceMax}), "");
+    EXPECT_EQ(broken_field(JobBacklog{{}, kStream, kJobSequenceMax + 1}), "job.jobs");
+    EXPECT_EQ(broken_field(JobStored{{}, kStream, 1, kJobSequenceMax + 1}), "job.further");
 }
 
 TEST(JobRefusals, a_part_lies_within_its_job) {

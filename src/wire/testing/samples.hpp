@@ -538,8 +538,13 @@ inline Section sample_section(Random& random, std::size_t index,
             return sample_job_note(random);
         case 30:
             return JobRequest{GroupId(7), sample_stream(random), 5, 5 + random.below(1000), 900};
-        default:
+        case 31:
             return sample_job_part(random);
+        case 32:
+            return JobBacklog{GroupId(7), sample_stream(random), random.below(1000), random.next()};
+        default:
+            return JobStored{GroupId(7), sample_stream(random), 5, 5 + random.below(1000),
+                             random.chance(0.5)};
     }
 }
 

@@ -67,7 +67,7 @@ Refusal no_such_key() {
 /// the prefix that hides a key in a list of `listed_prefix`, or nothing.
 std::string_view hiding_prefix(std::string_view key, std::string_view listed_prefix) {
     for (const std::string_view each :
-         {service::kPrefix, control::kReceiptPrefix, protocol::Groups::kPrefix}) {
+         {service::kPrefix, control::kReceiptPrefix, protocol::GroupDefinitions::kPrefix}) {
         if (key.starts_with(each) && !listed_prefix.starts_with(each)) return each;
     }
     return {};
