@@ -8,10 +8,7 @@ import (
 	"time"
 )
 
-const (
-	bufferBytesMax = 1 << 20          // At the limit, Publish waits.
-	busyWaitMax    = 60 * time.Second // The daemon stops waiting for a slow member after 30.
-)
+const bufferBytesMax = 1 << 20 // At the limit, Publish waits.
 
 // Publisher sends many events in order, and none twice. Goroutines can share it.
 type Publisher struct {
@@ -184,14 +181,15 @@ func (p *Publisher) sendSingly(batch outgoingBatch) error {
 
 // post also reports whether it has waited for the daemon as long as it may.
 func (p *Publisher) post(path string, body any) (isAway bool, err error) {
-	for busyUntil := time.Now().Add(busyWaitMax); ; {
+	for {
 		begunAt := time.Now()
 		err = p.client.postEvents(context.Background(), call{path: path, body: body, returnsBusy: true})
 		switch refused := refusal(err); {
-		case refused.Status == 429 && time.Until(busyUntil) > refused.retryAfter:
+		case refused.Status == 429:
+			// A 429 needs no limit: the daemon ends it when a member or a group is stuck.
 			time.Sleep(refused.retryAfter + pauseAfter(0))
 		case refused.Status != 0:
-			return refused.Status == 429 || refused.Status == 503, err
+			return refused.Status == 503, err
 		case mayBePublished(err):
 			return time.Since(begunAt) >= p.client.http.Timeout, err
 		default:

@@ -1,3 +1,4 @@
+import com.sun.net.httpserver.HttpServer;
 import grapevine.Client;
 import grapevine.GrapevineException.NotPublished;
 import grapevine.GrapevineException.Refused;
@@ -6,7 +7,7 @@ import grapevine.Item;
 import grapevine.Options;
 import grapevine.Publisher;
 import java.net.InetAddress;
-import java.net.ServerSocket;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -93,23 +94,33 @@ final class PublishingTest {
   }
 
   private static void theBufferHoldsOneMebibyte() throws Exception {
-    var server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-    server.setSoTimeout((int) LONG.toMillis());
-    var options = new Options().url("http://127.0.0.1:" + server.getLocalPort()).overlay("test");
-    try (server;
-        var client = new Client(options.timeout(LONG))) {
+    var arrived = new CompletableFuture<Void>();
+    var mayRefuse = new CompletableFuture<Void>();
+    var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          exchange.getRequestBody().readAllBytes();
+          arrived.complete(null);
+          mayRefuse.join();
+          exchange.sendResponseHeaders(404, -1);
+          exchange.close();
+        });
+    server.start();
+    var options = new Options().url("http://127.0.0.1:" + server.getAddress().getPort());
+    try (var client = new Client(options.overlay("test").timeout(LONG))) {
       var publisher = client.publisher();
       byte[] large = new byte[(1 << 20) - 12]; // An entry has 6 bytes beside its payload.
       publisher.publish("t", EMPTY);
-      try (var daemon = server.accept()) {
-        daemon.getInputStream().read();
-        LibraryTest.expect(true, publisher.tryPublish("t", large));
-        LibraryTest.expect(false, publisher.tryPublish("t", new byte[1]));
-        LibraryTest.expect(true, publisher.tryPublish("t", EMPTY));
-        String busy = "HTTP/1.1 429 Busy\r\nRetry-After: 61\r\nContent-Length: 0\r\n\r\n";
-        daemon.getOutputStream().write(busy.getBytes());
-        LibraryTest.expect(List.of("0-2 false"), failuresOf(publisher));
-      }
+      arrived.get(LONG.toMillis(), TimeUnit.MILLISECONDS);
+      LibraryTest.expect(true, publisher.tryPublish("t", large));
+      LibraryTest.expect(false, publisher.tryPublish("t", new byte[1]));
+      LibraryTest.expect(true, publisher.tryPublish("t", EMPTY));
+      mayRefuse.complete(null);
+      LibraryTest.expect(List.of("0-2 false"), failuresOf(publisher));
+    } finally {
+      mayRefuse.complete(null);
+      server.stop(0);
     }
   }
 

@@ -23,7 +23,6 @@ from ._wire import Raw
 
 BUFFER_BYTES_MAX = 1 << 20  # At the limit, `publish` waits.
 FAILURES_MAX = 1024  # At the limit, the last range grows, and counts as possibly sent.
-_BUSY_SECONDS_MAX = 60  # The daemon stops waiting for a slow member after 30.
 _BUSY_PAUSE_SECONDS = 0.02  # If the daemon names none.
 _CHILD_SECONDS_MAX = 4  # A lookup waits as long for a daemon that restarts.
 _IDLE_SECONDS = 1  # Then the thread ends, so that a dropped publisher can be collected.
@@ -229,7 +228,7 @@ class Publisher:
 
     def _post(self, path: str, body: object) -> tuple[Exception | None, bool]:
         """Also says whether it has waited for the daemon as long as it may."""
-        http, busy = self._session.http, Deadline(_BUSY_SECONDS_MAX)
+        http = self._session.http
         while True:
             deadline = Deadline(http.timeout)
             try:
@@ -238,8 +237,9 @@ class Publisher:
                 http.repeat("POST", attempt, deadline, statuses=(503,))
                 return None, False
             except Refused as refused:
-                if refused.status != 429 or busy.left() <= refused.retry_after:
-                    return refused, refused.status in (429, 503)
+                # A 429 needs no limit: the daemon ends it when a member or a group is stuck.
+                if refused.status != 429:
+                    return refused, refused.status == 503
                 http.pause(Deadline(refused.retry_after or _BUSY_PAUSE_SECONDS))
             except Exception as error:
                 return error, not (_was_sent(error) and deadline.left())

@@ -16,7 +16,6 @@ import { Condition, msUntil, pauseMs, sleep } from "./waiting.js";
 import { encoder, eventRequest, RawBody } from "./wire.js";
 
 const BUFFER_BYTES_MAX = 1 << 20; // At the limit, `publish` waits.
-const BUSY_MS_MAX = 60_000; // The daemon stops waiting for a slow member after 30 seconds.
 const TURN_MS_MAX = 1; // For so long, a loop that awaits only `publish` holds up all I/O.
 const READY = Promise.resolve();
 
@@ -124,7 +123,7 @@ export class Publisher extends Closable {
 
   async #post(path: string, body: RawBody): Promise<Outcome> {
     const { http } = this.session;
-    for (const busyUntil = performance.now() + BUSY_MS_MAX; ; ) {
+    for (;;) {
       const limits = http.limits();
       try {
         await this.session.waitForSubscriptions(limits);
@@ -136,9 +135,8 @@ export class Publisher extends Closable {
         if (!(error instanceof Refused)) {
           return { error: toError(error), isAway: !wasSent(error) || !msUntil(limits.deadline) };
         }
-        if (error.status !== 429 || msUntil(busyUntil) <= error.retryAfterMs) {
-          return { error, isAway: [429, 503].includes(error.status) };
-        }
+        // A 429 needs no limit: the daemon ends it when a member or a group is stuck.
+        if (error.status !== 429) return { error, isAway: error.status === 503 };
         await sleep(error.retryAfterMs || pauseMs(0));
       }
     }

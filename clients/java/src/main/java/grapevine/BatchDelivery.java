@@ -9,8 +9,6 @@ import java.util.Set;
 
 /** Sends one batch of a publisher, singly if necessary, and keeps what has failed. */
 final class BatchDelivery {
-  // The daemon stops waiting for a slow member after 30 seconds.
-  private static final Duration BUSY_TIME = Duration.ofSeconds(60);
   final FailureList failures = new FailureList();
   private final EventRoutes routes;
   private TimeLimit limit; // Of the latest request.
@@ -43,7 +41,6 @@ final class BatchDelivery {
 
   /** Returns the failure, or null. */
   private RuntimeException post(String path, Object body) {
-    TimeLimit busy = TimeLimit.after(BUSY_TIME);
     for (int refusals = 0; ; refusals++) {
       limit = TimeLimit.after(routes.http.timeout);
       try {
@@ -51,8 +48,9 @@ final class BatchDelivery {
         routes.http.request("POST", path, body, limit, Duration.ZERO, Set.of(503));
         return null;
       } catch (Refused refused) {
+        // A 429 needs no limit: the daemon ends it when a member or a group is stuck.
+        if (refused.status != 429) return refused;
         var pause = Duration.ofMillis(Math.max(refused.retryAfterMs, Http.pauseMs(refusals)));
-        if (refused.status != 429 || pause.compareTo(busy.left()) > 0) return refused;
         TimeLimit.after(pause).sleep();
       } catch (RuntimeException error) {
         return error;
@@ -66,7 +64,7 @@ final class BatchDelivery {
       wasSent = unavailable.wasSent;
       if (!wasSent) outage = unavailable;
       else if (limit.isOver()) outage = new Unavailable("the daemon does not answer");
-    } else if (error instanceof Refused refused && Set.of(429, 503).contains(refused.status)) {
+    } else if (error instanceof Refused refused && refused.status == 503) {
       outage = refused;
     }
     failures.add(new Publisher.Failure(first, last, error, wasSent));
