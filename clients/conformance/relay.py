@@ -42,6 +42,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0, "batch_subscriptions": 0}
         self.counts |= {"heartbeats": 0, "reports": 0, "failed_reports": 0, "held_reports": 0}
         self.counts |= {"needless_reports": 0, "early_reports": 0}
+        self.counts |= {"busy_events": 0, "busy_batches": 0}  # 1 after the daemon's first 429.
         self.positions: set[tuple[str, str]] = set()  # Those that have reached the daemon.
         self.reported_at = -math.inf
         self.fails_report = False  # Once: answers a report of progress with 503.
@@ -53,7 +54,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
         self.is_busy = False  # Once: answers a publish with 429.
         self.busy_until = 0.0
-        self.is_in_doubt = False  # Once: answers the change of a key with 504.
+        self.is_in_doubt = False  # Once: answers a publish or the change of a key with 504.
         self.stream: socket.socket | None = None  # The client's side of the latest stream.
         self.subscription = ""  # The name of the latest one that was put.
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
@@ -69,6 +70,7 @@ class Relay(socketserver.ThreadingTCPServer):
 class _Connection(socketserver.BaseRequestHandler):
     server: Relay
     kind = "open_others"
+    publish_route = ""  # The route of the latest publish on this connection.
 
     def handle(self) -> None:
         self.server.counts[self.kind] += 1
@@ -101,12 +103,13 @@ class _Connection(socketserver.BaseRequestHandler):
         if put := re.match(rb"PUT \S*/subscriptions/([^? ]+)", data):
             relay.subscription = put[1].decode()
         relay.counts["batch_subscriptions"] += data.startswith(b"PUT") and b"batches=1" in data
-        if re.match(rb"POST \S*/(events|batches)[? ]", data):
+        if publish := re.match(rb"POST \S*/(events|batches)[? ]", data):
+            self.publish_route = publish[1].decode()
             relay.counts["too_early"] += time.monotonic() < relay.busy_until
             if relay.is_busy:
                 relay.is_busy, relay.busy_until = False, time.monotonic() + 0.9
                 return self._intercept(data, _BUSY)
-        if relay.is_in_doubt and data.startswith(b"PUT") and b"/state/" in data:
+        if relay.is_in_doubt and (publish or re.match(rb"PUT \S*/state/", data)):
             relay.is_in_doubt = False
             return self._intercept(data, _UNKNOWN)
         if b"/confirm HTTP" in data:
@@ -148,6 +151,8 @@ class _Connection(socketserver.BaseRequestHandler):
             time.sleep(self.server.stream_delay_seconds)
             self.server.may_stream.wait()
             self.server.counts["heartbeats"] += b"\r\n:" in data
+        if data.startswith(b"HTTP/1.1 429"):
+            self.server.counts[f"busy_{self.publish_route}"] = 1
         mark = self.server.cut_after
         is_cut = bool(mark) and mark in data
         if is_cut:

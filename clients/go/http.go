@@ -55,6 +55,7 @@ type call struct {
 	extraTime    time.Duration
 	begunAt      time.Time // The timeout counts from here. Zero: from now.
 	returnsBusy  bool      // The caller repeats it after 429.
+	isIdempotent bool      // A lost response is no reason to give up.
 }
 
 func newRequester(life context.Context, options Options) (*requester, error) {
@@ -92,7 +93,7 @@ func (r *requester) do(ctx context.Context, c call) error {
 		switch {
 		case errors.As(err, &unavailable) && ctx.Err() == nil:
 			r.reset()
-			if unavailable.WasSent && c.method != "GET" || isUnknownOutcome(err) {
+			if unavailable.WasSent && c.method != "GET" && !c.isIdempotent || isUnknownOutcome(err) {
 				return err
 			}
 		case refused.Status == 401 && !hasNewToken:

@@ -26,6 +26,17 @@ type WorkOptions struct {
 	Timeout     time.Duration // A job that runs longer goes to another worker. Default: no limit.
 }
 
+// DeclareOptions are all optional.
+type DeclareOptions struct {
+	FromNow bool // A new group skips the events that were published before.
+}
+
+// Declare makes a group store its jobs, also before its first worker. Repeating it does no harm.
+func (c *Client) Declare(ctx context.Context, topic, group string, options DeclareOptions) error {
+	path, body := "groups/"+escape(group), object{"topic": topic, "from_now": options.FromNow}
+	return c.http.do(ctx, call{method: "PUT", path: path, body: body, isIdempotent: true})
+}
+
 // Worker runs jobs of one group, each in a goroutine.
 type Worker struct {
 	part

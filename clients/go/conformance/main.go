@@ -39,6 +39,7 @@ type line struct {
 	IsIdempotent bool          `json:"is_idempotent"`
 	File         string        `json:"token_file"`
 	Oldest       bool          `json:"from_oldest"`
+	FromNow      bool          `json:"from_now"`
 	Patience     time.Duration `json:"timeout_ms"`
 	TTL          time.Duration `json:"ttl_ms"`
 	Wait         time.Duration `json:"wait_ms"`
@@ -156,6 +157,8 @@ func obey(l line) (answer any, err error) {
 		parts[l.Part], err = client.Serve(ctx, l.Name, echo)
 	case "work":
 		parts[l.Part], err = work(l)
+	case "declare":
+		err = client.Declare(ctx, l.Topic, l.Group, gv.DeclareOptions{FromNow: l.FromNow})
 	case "jobs":
 		answer = notesOf(l.Group).report()
 	case "publisher":

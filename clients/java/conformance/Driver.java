@@ -134,6 +134,10 @@ public final class Driver {
       }
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
       case "work" -> parts.put(name, work());
+      case "declare" -> {
+        if (line.is("from_now")) client.declareFromNow(line.text("topic"), line.text("group"));
+        else client.declare(line.text("topic"), line.text("group"));
+      }
       case "jobs" -> {
         return jobNotes().report();
       }

@@ -273,6 +273,16 @@ class Client:
         """
         return ThreadWorker(self._session, topic, group, function, concurrency, timeout)._open()
 
+    def declare(self, topic: str, group: str, *, from_now: bool = False) -> None:
+        """Makes a group store its jobs, also before its first worker. Repeating it does no harm.
+
+        With `from_now`, a new group skips the events that were published before.
+        """
+        path, body = f"groups/{escape(group)}", {"topic": topic, "from_now": from_now}
+        deadline = self._http.deadline()
+        attempt = functools.partial(self._http.request_once, "PUT", path, body, deadline)
+        self._http.repeat("GET", attempt, deadline)  # This PUT is as safe to repeat as a GET.
+
     def _serve(self, name: str, start: Callable[[Reply], object]) -> Handler:
         self._session.add(handler := Handler(self._session, name, start))
         return handler

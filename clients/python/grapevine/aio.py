@@ -347,6 +347,7 @@ class Client:
     change_set = _request(_client.Client.change_set)
     delete = _request(_client.Client.delete)
     entries = _request(_client.Client.entries)
+    declare = _request(_client.Client.declare)
     subscribe = _part(_client.Client.subscribe, Subscription)
     follow = _part(_client.Client.follow, FollowedKeys)
     register = _part(_client.Client.register, Registration)

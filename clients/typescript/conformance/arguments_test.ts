@@ -61,6 +61,7 @@ async function whatWouldSelectEverythingIsRefused(): Promise<void> {
     await refuses(client.subscribe(filter), /no option '\w+'; pass a topic/);
   for (const key of ["topic", "Topics", "tpoics", "topicss", "topocs"])
     await refuses(client.subscribe({ [key]: ["a"], cursor: undefined }), /pass topics instead/);
+  await refuses(client.declare("a", "g", { from_now: true } as never), /fromNow/);
   await refuses(client.subscribe({ topics: ["a"], from_oldest: true } as never), /pass fromOldest/);
   await refuses(client.subscribe("a", { cursor: "c" } as never), /pass it in the filter/);
   for (const options of [{ filter: ["dc=a"] }, { dc: "a" }, ["dc=a"], "dc=a"] as never[])

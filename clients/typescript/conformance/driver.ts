@@ -26,6 +26,7 @@ type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
   > &
   Record<"add" | "remove" | "where" | "after" | "command" | "outcomes", string[]> & {
     from_oldest: boolean;
+    from_now?: boolean;
     saved?: boolean;
     is_idempotent?: boolean;
     repeat?: number;
@@ -206,6 +207,7 @@ const commands: Record<string, (l: Line) => unknown> = {
     const options = { concurrency: l.concurrency, timeoutMs: l.timeout_ms };
     keep(l, await client.work(l.topic, l.group, (job) => doJob(l, job), options));
   },
+  declare: (l) => client.declare(l.topic, l.group, { fromNow: l.from_now }),
   jobs: (l) => ({ ...jobsOf(l), begun: jobsOf(l).begun.sort() }),
   subscribe: async (l) => keep(l, await client.subscribe({ ...l, fromOldest: l.from_oldest })),
   next: async (l) => describe((await subscription(l).next()).value),

@@ -7,6 +7,7 @@ const FILTER_KEYS = ["topics", "members", "records", "keys", "services", "cursor
 const SINGULARS = ["topic", "member", "record", "key", "service"];
 const ASK_KEYS = ["where", "timeoutMs", "signal"];
 const WORK_KEYS = ["concurrency", "timeoutMs", "signal"];
+const DECLARE_KEYS = ["fromNow", "signal"];
 
 /** Unlike `instanceof`, this also works for values of another realm, such as a test's sandbox. */
 const kindOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1);
@@ -106,6 +107,11 @@ export function checkWork(work: unknown, options: WorkOptions): void {
   const { concurrency = 1 } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1)
     throw new TypeError(`'${concurrency}' is no concurrency; pass a whole number of 1 or more`);
+}
+
+export function checkDeclareOptions(options: object): void {
+  requireKnownKey(options, DECLARE_KEYS, "options such as { fromNow: true }");
+  refuseNearMisses(options, DECLARE_KEYS);
 }
 
 const isFilterWord = (key: string) => isNear(key, "filter");

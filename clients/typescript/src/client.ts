@@ -1,6 +1,7 @@
 import {
   checkAskOptions,
   checkBytes,
+  checkDeclareOptions,
   checkJson,
   checkWork,
   escape,
@@ -29,6 +30,7 @@ import type {
   Abortable,
   AbortableOrIndex,
   Data,
+  DeclareOptions,
   Entry,
   Filter,
   FollowOptions,
@@ -295,6 +297,15 @@ export class Client extends Closable {
     checkWork(work, options);
     const worker = new Worker(this.#session, topic, group, work, options);
     return this.#session.add(worker, options.signal);
+  }
+
+  /** Makes a group store its jobs, also before its first worker. Repeating it does no harm. */
+  async declare(topic: string, group: string, options: DeclareOptions = {}): Promise<void> {
+    checkDeclareOptions(options);
+    const body = { topic, from_now: options.fromNow };
+    const limits = this.#http.limits(options.signal);
+    const attempt = () => this.#http.requestOnce("PUT", `groups/${escape(group)}`, body, limits);
+    await this.#http.repeat("GET", attempt, limits); // This PUT is as safe to repeat as a GET.
   }
 
   /** Reads the further pages of a set, which can be deleted or replaced meanwhile. */

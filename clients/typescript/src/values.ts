@@ -51,6 +51,11 @@ export interface WorkOptions extends Abortable {
   timeoutMs?: number;
 }
 
+export interface DeclareOptions extends Abortable {
+  /** A new group skips the events that were published before. */
+  fromNow?: boolean;
+}
+
 /** What to follow. With nothing: all events. One that has only empty lists is refused. */
 export interface Filter {
   topics?: string[];

@@ -280,6 +280,17 @@ public final class Client implements AutoCloseable {
     return session.add(new Worker(session, topic, group, task, options), limit());
   }
 
+  /** Makes a group store its jobs, also before its first worker. Repeating it does no harm. */
+  public void declare(String topic, String group) {
+    http.putIdempotent("groups/" + escape(group), Map.of("topic", topic), limit());
+  }
+
+  /** As {@link #declare}, but a new group skips the events that were published before. */
+  public void declareFromNow(String topic, String group) {
+    var body = Map.of("topic", topic, "from_now", true);
+    http.putIdempotent("groups/" + escape(group), body, limit());
+  }
+
   private TimeLimit limit() {
     return TimeLimit.after(timeout);
   }

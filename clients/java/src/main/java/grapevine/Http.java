@@ -52,6 +52,11 @@ final class Http {
         method, limit, repeatedStatuses, () -> once(method, path, body, limit.plus(extraTime)));
   }
 
+  /** A PUT that is as safe to repeat as a GET, so also after a lost response. */
+  void putIdempotent(String path, Object body, TimeLimit limit) {
+    repeat("GET", limit, REPEATED_STATUSES, () -> once("PUT", path, body, limit));
+  }
+
   /** A GET whose answer is returned as it is. It is repeated as any request is. */
   byte[] getBytes(String path, TimeLimit limit) {
     return repeat("GET", limit, REPEATED_STATUSES, () -> getBytesOnce(path, limit));
