@@ -46,7 +46,7 @@ func (r runs) hasFault() bool {
 func printRow(r row, results map[string]runs) {
 	for _, system := range r.systems() {
 		all := results[system]
-		fmt.Printf("%-15s %-9s", r.name, system)
+		fmt.Printf("%-21s %-9s", r.name, system)
 		for index, f := range all[0] {
 			fmt.Printf(" %s=%s", f.Name, rounded(all.summary(index)))
 			if values := all.sorted(index); index == 0 && len(all) > 1 {
@@ -56,7 +56,7 @@ func printRow(r row, results map[string]runs) {
 		fmt.Println()
 	}
 	if ours, theirs := results["grapevine"], results[r.peer]; ours != nil && theirs != nil {
-		fmt.Printf("%-15s %-9s %s=%.2f\n", r.name, "share", ours[0][0].Name,
+		fmt.Printf("%-21s %-9s %s=%.2f\n", r.name, "share", ours[0][0].Name,
 			ours.summary(0)/theirs.summary(0))
 	}
 }

@@ -83,9 +83,10 @@ func resolve(host int) error {
 	return err
 }
 
-// sample times an action again and again, for as long as the flood lasts.
-func sample(pause time.Duration, action func(count int)) (times []time.Duration) {
-	for end := time.Now().Add(*floodTime); time.Now().Before(end); time.Sleep(pause) {
+// sample times an action at least once, and then again and again until ctx ends.
+func sample(ctx context.Context, pause time.Duration, action func(count int)) []time.Duration {
+	var times []time.Duration
+	for ; times == nil || ctx.Err() == nil; time.Sleep(pause) {
 		begun := time.Now()
 		action(len(times) + 1)
 		times = append(times, time.Since(begun))
@@ -93,22 +94,30 @@ func sample(pause time.Duration, action func(count int)) (times []time.Duration)
 	return times
 }
 
+func sampleDNS(ctx context.Context, host int) (times []time.Duration, failed float64) {
+	times = sample(ctx, 20*time.Millisecond, func(int) {
+		if resolve(host) != nil {
+			failed++
+		}
+	})
+	return times, failed
+}
+
 // probeServices asks the publisher's host and a subscriber's by DNS. It also registers instances
 // on the first, and waits for them on the second.
 func probeServices() []figure {
+	flood, cancel := context.WithTimeout(background, *floodTime)
+	defer cancel()
 	var group sync.WaitGroup
 	var p99Ms, failed [2]float64
 	for host := range p99Ms {
 		group.Go(func() {
-			p99Ms[host] = percentileMs(sample(20*time.Millisecond, func(int) {
-				if resolve(host) != nil {
-					failed[host]++
-				}
-			}), 99)
+			times, failures := sampleDNS(flood, host)
+			p99Ms[host], failed[host] = percentileMs(times, 99), failures
 		})
 	}
 	client, lookup := newClient(0), must(newClient(1).Lookup(background, "probe"))
-	times := sample(max(time.Second, *floodTime/30), func(count int) {
+	times := sample(flood, max(time.Second, *floodTime/30), func(count int) {
 		service := grapevine.Service{Name: "probe", ID: fmt.Sprint("probe-", count), Port: count}
 		must(client.Register(background, service))
 		check(lookup.Wait(background, count))

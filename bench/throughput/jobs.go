@@ -8,13 +8,35 @@ import (
 
 const (
 	jobHostCount = 3
+	manySlots    = 64
 	memoryRow    = "jobs/memory"
 )
+
+// A load is the way in which the publisher and the workers use a queue.
+type load struct {
+	slots     int
+	isWaiting bool // The publisher waits for the acknowledgement of each job.
+}
+
+var (
+	inBatches = load{slots: manySlots}
+	singly    = load{slots: manySlots, isWaiting: true}
+	toOneSlot = load{slots: 1}
+)
+
+// backlog is smaller for one slot, which could take a minute to finish the usual one.
+func (l load) backlog() int64 {
+	if l.slots == 1 {
+		return max(*backlogMax/10, 1)
+	}
+	return *backlogMax
+}
 
 // ledger records the runs of jobs by the numbers in their payloads.
 type ledger struct {
 	// One subscriber stands for the group. Jobs have no order, so its highest number counts them.
 	group subscribers
+	load  load
 
 	mutex    sync.Mutex
 	hasRun   []uint64 // A bit for each job.
@@ -23,13 +45,16 @@ type ledger struct {
 	warmUps  [jobHostCount]int64
 }
 
-func (l *ledger) record(host int, payload []byte) {
+func newLedger(with load) *ledger { return &ledger{group: make(subscribers, 1), load: with} }
+
+// record returns how many jobs are done, or 0 if this run does not count.
+func (l *ledger) record(host int, payload []byte) int64 {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	number := stampOf(payload)
 	if number == 0 {
 		l.warmUps[host]++
-		return
+		return 0
 	}
 	l.runs[host]++
 	word, bit := int(number/64), uint64(1)<<(number%64)
@@ -38,22 +63,23 @@ func (l *ledger) record(host int, payload []byte) {
 	}
 	if l.hasRun[word]&bit != 0 {
 		l.repeated++
-		return
+		return 0
 	}
 	l.hasRun[word] |= bit
 	// The publisher refills the backlog in steps, so that both systems can batch its jobs.
-	done, step := l.group[0].received.Add(1), max(*backlogMax/20, 1)
+	done, step := l.group[0].received.Add(1), max(l.load.backlog()/20, 1)
 	l.group[0].highest.Store(done - done%step)
+	return done
 }
 
 // warmUp returns when each worker has had a job, and none is left.
 func (l *ledger) warmUp(q queue) {
-	const jobsPerRound = 1000 // More than the slots of all workers.
+	jobsPerRound := 30 * l.load.slots // More than all workers hold at once, with the default -pull.
 	await("a first job at each worker", func() bool {
 		for range jobsPerRound {
-			q.publisher.send(makePayload(smallBytes))
+			q.batched.send(makePayload(smallBytes))
 		}
-		q.publisher.flush()
+		q.batched.flush()
 		await("the end of the first jobs", q.isEmpty)
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
@@ -61,22 +87,25 @@ func (l *ledger) warmUp(q queue) {
 	})
 }
 
-func startJobs(system string, slots int) (queue, *ledger) {
+func startJobs(system string, d durability, with load) (queue, *ledger) {
 	open := openGroup
 	if system == "nats" {
 		open = openJetStream
 	}
-	q, l := open(), &ledger{group: make(subscribers, 1)}
+	q, l := open(d), newLedger(with)
 	for host := range jobHostCount {
-		q.work(host, slots, func(payload []byte) { l.record(host, payload) })
+		q.work(host, with.slots, func(payload []byte) { l.record(host, payload) })
 	}
 	l.warmUp(q)
 	return q, l
 }
 
 func (l *ledger) measure(q queue, length time.Duration) []figure {
-	begun := readMeter()
-	sent := publishFor(length, q.publisher, l.group, smallBytes, *backlogMax)
+	p, begun := q.batched, readMeter()
+	if l.load.isWaiting {
+		p = q.waiting
+	}
+	sent := publishFor(length, p, l.group, smallBytes, l.load.backlog())
 	done, rate, lost := l.group.drain(sent, begun.at)
 	ended := time.Now()
 	if done == sent {
@@ -91,15 +120,15 @@ func (l *ledger) measure(q queue, length time.Duration) []figure {
 		settled}, begun.costs(sent, done)...)
 }
 
-func jobs(slots int) func(string) []figure {
+func jobs(d durability, with load) func(string) []figure {
 	return func(system string) []figure {
-		q, l := startJobs(system, slots)
+		q, l := startJobs(system, d, with)
 		return l.measure(q, *loadTime)
 	}
 }
 
 func measureJobMemory(system string) []figure {
-	q, l := startJobs(system, 64)
+	q, l := startJobs(system, defaults, inBatches)
 	go func() {
 		interval := min(time.Minute, *memoryTime)
 		var before int64

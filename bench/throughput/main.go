@@ -17,21 +17,27 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 var (
-	rowPattern    = flag.String("rows", "", "only the rows that match this regular expression")
-	systemPattern = flag.String("systems", "", "the same for grapevine, nats and etcd")
-	isListing     = flag.Bool("list", false, "print the chosen rows, and measure nothing")
-	runCount      = flag.Int("runs", 3, "the runs of each row; the flood has one")
-	loadTime      = flag.Duration("time", 2*time.Second, "the length of the load in each run")
-	floodTime     = flag.Duration("flood", time.Minute, "the length of the flood")
-	backlogMax    = flag.Int64("backlog", 20_000, "the most unfinished jobs")
-	memoryTime    = flag.Duration("memory", 0, "only run jobs for this long, and print memory")
-	agentFlags    = flag.String("agent", "", "further flags of 'grapevine agent'")
-	inside        = flag.String("inside", "", "(internal) the run that this process makes")
-	isUnbounded   = flag.Bool("unbounded", false, "(internal) the publisher has no lead")
-	background    = context.Background()
+	rowPattern         = flag.String("rows", "", "only the rows that match this regular expression")
+	systemPattern      = flag.String("systems", "", "the same for grapevine, nats and etcd")
+	isListing          = flag.Bool("list", false, "print the chosen rows, and measure nothing")
+	runCount           = flag.Int("runs", 3, "the runs of each row; flood and million have one")
+	loadTime           = flag.Duration("time", 2*time.Second, "the length of the load in each run")
+	floodTime          = flag.Duration("flood", time.Minute, "the length of the flood")
+	backlogMax         = flag.Int64("backlog", 20_000, "the most unfinished jobs")
+	waitingCount       = flag.Int64("waiting", 1_000_000, "the jobs of the row million")
+	memoryTime         = flag.Duration("memory", 0, "only run jobs for this long, and print memory")
+	pullMax            = flag.Int("pull", 500, "the jobs in the buffer of a JetStream worker")
+	windowMax          = flag.Int("window", 20_000, "JetStream's unacknowledged publishes")
+	isConsumerInMemory = flag.Bool("memory-consumer", false, "JetStream's consumer has no files")
+	agentFlags         = flag.String("agent", "", "further flags of 'grapevine agent'")
+	inside             = flag.String("inside", "", "(internal) the run that this process makes")
+	isUnbounded        = flag.Bool("unbounded", false, "(internal) the publisher has no lead")
+	background         = context.Background()
 )
 
 // A row measures Grapevine and at most one peer. Its first figure is the one to compare.
@@ -59,9 +65,15 @@ var rows = []row{
 	{"flood", "", measureFlood},
 	{"burst", "", measureBurst},
 	{"many", "nats", measureManyPublishers},
-	{"jobs/1", "nats", jobs(1)},
-	{"jobs/64", "nats", jobs(64)},
+	{"jobs/flushed/batch", "nats", jobs(flushed, inBatches)},
+	{"jobs/flushed/single", "nats", jobs(flushed, singly)},
+	{"jobs/flushed/1slot", "nats", jobs(flushed, toOneSlot)},
+	{"jobs/defaults/batch", "nats", jobs(defaults, inBatches)},
+	{"jobs/defaults/single", "nats", jobs(defaults, singly)},
+	{"jobs/unflushed/batch", "nats", jobs(unflushed, inBatches)},
+	{"jobs/unflushed/single", "nats", jobs(unflushed, singly)},
 	{memoryRow, "", measureJobMemory},
+	{"million", "", measureMillion},
 	{"keys/put/1", "etcd", keyWrites(1)},
 	{"keys/put/64", "etcd", keyWrites(64)},
 	{"keys/get/1", "etcd", keyReads(1)},
@@ -87,8 +99,12 @@ func main() {
 	if flag.NArg() > 0 {
 		log.Fatalf("error: %q is no option: choose rows with -rows", flag.Arg(0))
 	}
-	if *runCount < 1 || *loadTime <= 0 || *floodTime <= 0 || *backlogMax < 1 {
-		log.Fatal("error: -runs, -time, -flood and -backlog must be above 0")
+	if min(*runCount, *pullMax, *windowMax) < 1 || min(*loadTime, *floodTime) <= 0 ||
+		*backlogMax < 1 {
+		log.Fatal("error: -runs, -time, -flood, -backlog, -pull and -window must be above 0")
+	}
+	if *waitingCount < 10 || *waitingCount%10 != 0 {
+		log.Fatal("error: -waiting must be 10 or a multiple of it")
 	}
 	rows = slices.DeleteFunc(rows, func(r row) bool { return len(r.systems()) == 0 })
 	if len(rows) == 0 {
@@ -101,6 +117,7 @@ func main() {
 		return
 	}
 	printVersions()
+	warnWithoutDisk()
 	ctx, stop := signal.NotifyContext(background, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	var failed []string
@@ -134,6 +151,16 @@ func printVersions() {
 	}
 }
 
+// warnWithoutDisk does not refuse, because tests run the smallest sizes wherever TMPDIR is.
+func warnWithoutDisk() {
+	var system unix.Statfs_t
+	check(unix.Statfs(os.TempDir(), &system))
+	if kind := uint32(system.Type); kind == unix.TMPFS_MAGIC || kind == unix.RAMFS_MAGIC {
+		fmt.Printf("# warning: %s is in memory, so the figures of jobs/, million and keys/put "+
+			"mean nothing: set TMPDIR to a folder on a disk\n", os.TempDir())
+	}
+}
+
 // The publishers of these rows also run without their lead, which can be faster or lose events.
 var rowsWithLead = regexp.MustCompile(`^(events|line)/`)
 
@@ -141,14 +168,14 @@ var rowsWithLead = regexp.MustCompile(`^(events|line)/`)
 // The row shows each system's best rate without a loss.
 func runRow(ctx context.Context, r row) (hasPassed bool) {
 	results, unbounded, count := map[string]runs{}, map[string]runs{}, *runCount
-	if r.name == "flood" || r.name == memoryRow {
+	if r.name == "flood" || r.name == "million" || r.name == memoryRow {
 		count = 1
 	}
 	for round := range count {
 		for _, system := range r.systems() {
 			figures, err := runApart(ctx, r.name, system)
 			if err != nil {
-				fmt.Printf("%-15s %-9s failed: %v\n", r.name, system, err)
+				fmt.Printf("%-21s %-9s failed: %v\n", r.name, system, err)
 				return false
 			}
 			results[system] = append(results[system], figures)
@@ -180,7 +207,11 @@ func runRow(ctx context.Context, r row) (hasPassed bool) {
 func runApart(ctx context.Context, name, system string, flags ...string) ([]figure, error) {
 	folder := must(os.MkdirTemp("", "throughput"))
 	defer os.RemoveAll(folder)
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+*floodTime+*loadTime+*memoryTime)
+	timeout := 2*time.Minute + *floodTime + *loadTime + *memoryTime
+	if name == "million" {
+		timeout += time.Duration(*waitingCount) * time.Millisecond // Nothing special in this value.
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	command := exec.CommandContext(ctx, "unshare", "--map-root-user", "--net", "--pid",
 		"--kill-child", "--mount-proc", must(os.Executable()), "-inside", name+" "+system)
@@ -200,8 +231,11 @@ func figuresOf(command *exec.Cmd) (figures []figure, err error) {
 
 func runInside() []figure {
 	name, system, _ := strings.Cut(*inside, " ")
-	if name == "probe" {
+	switch name {
+	case "probe":
 		return probeServices()
+	case "dns":
+		return probeDNS()
 	}
 	check(exec.Command("ip", "link", "set", "lo", "up").Run())
 	return rows[slices.IndexFunc(rows, func(r row) bool { return r.name == name })].measure(system)

@@ -10,9 +10,9 @@ func measureAbsence(string) []figure {
 	go func() {
 		defer close(returned)
 		time.Sleep(*loadTime / 2)
-		stopDaemon(1)
+		stopDaemons(1)
 		time.Sleep(absence)
-		startDaemon(1)
+		startDaemons(1)
 	}()
 	payload, begun, sent := makePayload(smallBytes), time.Now(), int64(0)
 	for ; time.Since(begun) < *loadTime+absence; time.Sleep(time.Millisecond) {
@@ -38,9 +38,9 @@ func measureRestart(string) []figure {
 	}
 	p.flush()
 	all.drain(retained, time.Now())
-	stopDaemon(1)
+	stopDaemons(1)
 	begun := time.Now()
-	startDaemon(1)
+	startDaemons(1)
 	p.send(stamp(payload, retained+1))
 	p.flush()
 	await("the new event", func() bool {

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -23,8 +24,9 @@ var (
 	servers []int               // The process id of each host. Host 0 publishes or writes.
 	daemons []*grapevine.Client // A client of each host, if the servers are Grapevine's.
 
-	overlayKey string
-	stopped    atomic.Int64 // The id of the process that may end.
+	overlayKey    string
+	stopped       sync.Map    // The ids of the processes that may end.
+	expectsErrors atomic.Bool // The row has stopped a daemon on purpose.
 )
 
 func folderOf(host int) string { return fmt.Sprintf("%s/h%d", must(os.Getwd()), host) }
@@ -41,7 +43,7 @@ func serve(host int, arguments string) {
 	servers[host] = command.Process.Pid
 	go func() {
 		err := command.Wait()
-		if stopped.Load() == int64(command.Process.Pid) {
+		if _, mayEnd := stopped.Load(command.Process.Pid); mayEnd {
 			return
 		}
 		log.Fatalf("%serror: %s has ended: %v", must(os.ReadFile(output.Name())), command.Path, err)
@@ -51,28 +53,38 @@ func serve(host int, arguments string) {
 func newClient(host int) *grapevine.Client {
 	return must(grapevine.New(grapevine.Options{State: folderOf(host), Overlay: "bench",
 		OnError: func(err error) {
-			if stopped.Load() == 0 { // Otherwise the row has stopped a daemon on purpose.
+			if !expectsErrors.Load() {
 				log.Print(err)
 			}
 		}}))
 }
 
-func startDaemon(host int) {
-	serve(host, fmt.Sprintf(`agent --config empty.toml --services none.d --overlay bench --key %s
-		--name h%d --state h%[2]d --bind %s:9471 --dns-bind %[3]s:8600 --advertise %s:9471
-		--seed %s:9471 --http-bind 127.0.0.1:0 %s`, overlayKey, host, addressOf(host),
-		advertisedAddressOf(host), advertisedAddressOf(0), *agentFlags))
-	await("a daemon", func() bool {
-		_, err := os.Stat(folderOf(host) + "/run.json")
-		return err == nil
-	})
+// startDaemons starts all at once, and returns when clients can find them.
+func startDaemons(hosts ...int) {
+	for _, host := range hosts {
+		serve(host, fmt.Sprintf(`agent --config empty.toml --services services --overlay bench
+			--key %s --name h%d --state h%[2]d --bind %s:9471 --dns-bind %[3]s:8600
+			--advertise %s:9471 --seed %s:9471 --http-bind 127.0.0.1:0 %s`, overlayKey, host,
+			addressOf(host), advertisedAddressOf(host), advertisedAddressOf(0), *agentFlags))
+	}
+	for _, host := range hosts {
+		await("a daemon", func() bool {
+			_, err := os.Stat(folderOf(host) + "/run.json")
+			return err == nil
+		})
+	}
 }
 
-// stopDaemon returns when the process has ended.
-func stopDaemon(host int) {
-	stopped.Store(int64(servers[host]))
-	check(syscall.Kill(servers[host], syscall.SIGTERM))
-	await("the end of a daemon", func() bool { return syscall.Kill(servers[host], 0) != nil })
+// stopDaemons stops all at once, and returns when their processes have ended.
+func stopDaemons(hosts ...int) {
+	expectsErrors.Store(true)
+	for _, host := range hosts {
+		stopped.Store(servers[host], true)
+		check(syscall.Kill(servers[host], syscall.SIGTERM))
+	}
+	for _, host := range hosts {
+		await("the end of a daemon", func() bool { return syscall.Kill(servers[host], 0) != nil })
+	}
 }
 
 func startGrapevine(count int) {
@@ -80,7 +92,7 @@ func startGrapevine(count int) {
 	check(os.WriteFile("empty.toml", nil, 0o600))
 	overlayKey = string(key)
 	for host := range count {
-		startDaemon(host)
+		startDaemons(host)
 		daemons = append(daemons, newClient(host))
 	}
 	for _, daemon := range daemons {
