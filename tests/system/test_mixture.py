@@ -260,6 +260,8 @@ def test_a_rolling_upgrade_stores_the_waiting_jobs():
             member.stop()
         for member in members.values():
             member.start()
+        for name in "new1", "old2", "new2":  # All have new ports.
+            members[name].ok("join", "%s:%d" % members["old1"].bound())
         processes.variables.update(GRAPEVINE_STATE=str(members["old1"].state))
         processes.launch("worker", BINARY, "work", "order.created", "mailers", "--", "awk", "1")
         becomes(lambda: sorted(re.findall(r"order-\d+", processes.log("worker"))), sorted(jobs))

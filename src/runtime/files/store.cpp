@@ -1,5 +1,6 @@
 #include "runtime/files/store.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cassert>
 #include <cerrno>
@@ -43,8 +44,10 @@ constexpr const char* kWriteSettings =
 // FAST overwrites erased values only where that costs no further write.
 constexpr const char* kJobSettings = "PRAGMA secure_delete=FAST;";
 constexpr std::uint64_t kPageBytes = 4096;
+// A file with less than 4 MiB of unused pages would soon need them again.
+constexpr int kShrunkPagesMin = 1024;
 // One `shrink` moves at most 8 MiB, which delays the next write by some milliseconds.
-constexpr int kShrunkPages = 2048;
+constexpr std::uint64_t kShrunkPagesMax = 2048;
 
 // Not WITHOUT ROWID, where a row above 1,002 bytes takes a page of its own.
 constexpr const char* kSchema =
@@ -456,6 +459,20 @@ struct Store::State {
             system_refusal(fmt::format("cannot write {}", file.string()), errno));
     }
 
+    /// Moved pages go through the log. So a step uses only a part of the disk's free space, and
+    /// even a full disk has room for a small one in the log's present file.
+    Outcome<void> release_pages() {
+        constexpr std::uint64_t kFewPages = 16;
+        std::error_code error;
+        const std::uint64_t room = fs::space(file, error).available / kPageBytes / 4;
+        if (error)
+            return std::unexpected(system_refusal("cannot find the free space", error.value()));
+        return run(fmt::format("PRAGMA wal_checkpoint; PRAGMA incremental_vacuum({});"
+                               "PRAGMA wal_checkpoint(TRUNCATE)",
+                               std::clamp(room, kFewPages, kShrunkPagesMax))
+                       .c_str());
+    }
+
     // Some errors have already rolled back.
     void roll_back() {
         if (sqlite3_get_autocommit(database.get()) == 0) static_cast<void>(run("ROLLBACK"));
@@ -562,14 +579,16 @@ Outcome<std::uint64_t> Store::unused_bytes() const {
 
 Outcome<void> Store::shrink() {
     const int unused = GV_TRY(state_->read_number("PRAGMA freelist_count"));
-    if (unused < kShrunkPages || 2 * unused < GV_TRY(state_->read_number("PRAGMA page_count")))
+    if (unused < kShrunkPagesMin || 2 * unused < GV_TRY(state_->read_number("PRAGMA page_count")))
         return {};
-    return state_->run(
-        fmt::format("PRAGMA incremental_vacuum({}); PRAGMA wal_checkpoint", kShrunkPages).c_str());
+    return state_->release_pages();
 }
 
 Outcome<void> Store::scrub() {
-    return state_->run("PRAGMA incremental_vacuum; PRAGMA wal_checkpoint(TRUNCATE)");
+    do {
+        GV_TRY_VOID(state_->release_pages());
+    } while (GV_TRY(state_->read_number("PRAGMA freelist_count")) > 0);
+    return {};
 }
 
 Outcome<void> Store::migrate(std::span<const StoreWrite> writes) {

@@ -62,7 +62,7 @@ TEST(Store, a_file_of_jobs_gives_its_space_back) {
     ASSERT_TRUE(apply(store, {{"bucket", "10", std::nullopt, "40"}}));
     EXPECT_GT(*store.unused_bytes(), 30U << 20U);
     for (int step = 0; step < 4; ++step) ASSERT_TRUE(store.shrink());
-    EXPECT_LT(fs::file_size(folder.path() / "jobs.db"), 10U << 20U);
+    EXPECT_LT(fs::file_size(folder.path() / "jobs.db"), 6U << 20U);
     EXPECT_EQ(store.list("bucket")->size(), 1U);
 }
 
@@ -245,6 +245,27 @@ int fill_a_real_disk(const fs::path& folder) {
 TEST(StoreAsRoot, a_full_disk_is_refused_and_once_there_is_room_it_goes_on) {
     const TemporaryDirectory folder = temporary();
     const int outcome = in_child([&] { return fill_a_real_disk(folder.path()); });
+    if (outcome == 77) GTEST_SKIP() << "cannot mount a small disk here";
+    EXPECT_EQ(outcome, 0);
+}
+
+// The rows that stay are at the end of the file, and larger than the free space.
+int shrink_on_a_small_disk(const fs::path& folder) {
+    if (::unshare(CLONE_NEWNS) != 0) return 77;
+    if (::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) return 77;
+    if (::mount("tmpfs", folder.c_str(), "tmpfs", 0, "size=20m") != 0) return 77;
+    Store store = Store::open(folder / "jobs", Store::Kind::jobs).value();
+    for (int row = 100; row < 270; ++row) {
+        if (!apply(store, {put(std::to_string(row), std::string(100'000, 'x'))})) return 1;
+    }
+    if (!apply(store, {{"bucket", "100", std::nullopt, "199"}}) || !store.shrink()) return 2;
+    if (!store.scrub()) return 3;
+    return fs::space(folder).available > (12U << 20U) && store.list("bucket")->size() == 70 ? 0 : 4;
+}
+
+TEST(StoreAsRoot, a_file_of_jobs_shrinks_on_a_disk_that_is_almost_full) {
+    const TemporaryDirectory folder = temporary();
+    const int outcome = in_child([&] { return shrink_on_a_small_disk(folder.path()); });
     if (outcome == 77) GTEST_SKIP() << "cannot mount a small disk here";
     EXPECT_EQ(outcome, 0);
 }

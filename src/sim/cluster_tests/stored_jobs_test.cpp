@@ -246,6 +246,29 @@ TEST_F(StoredJobsTest, the_state_of_an_ended_stream_moves_from_the_disks_to_the_
     EXPECT_EQ(page.entries.front().value, "1 9 ");
 }
 
+TEST_F(StoredJobsTest, at_the_limit_of_ended_streams_the_oldest_is_forgotten) {
+    ASSERT_TRUE(start_and_converge(world));
+    const std::string prefix(protocol::FinishedStreams::kPrefix);
+    world.command(0, "fill", [&](overlay::Overlay& overlay, Instant now) {
+        const auto node = overlay.node(now);
+        const auto map = node->state(now);
+        const protocol::Moment moment = node->moment(now);
+        for (std::size_t count = 1; count < kFinishedStreamsMax; ++count)
+            EXPECT_TRUE(map->put(moment, prefix + std::to_string(count), "1 1 ", {}));
+        protocol::FinishedStreams finished(*map.operator->(), node->clock());
+        protocol::JobTotals totals;
+        protocol::JobStream state(totals);
+        state.finish({1, 5});
+        for (const std::uint32_t epoch : {1U, 2U}) {
+            EXPECT_TRUE(map->find(moment, prefix + "1"));
+            EXPECT_TRUE(finished.record(now, {}, {MemberId(1), Epoch(epoch)}, state));
+        }
+        EXPECT_FALSE(map->find(moment, prefix + "1"));
+        EXPECT_TRUE(map->find(moment, prefix + "2"));
+        return true;
+    });
+}
+
 TEST_F(StoredJobsTest, a_damaged_row_is_fetched_from_the_standby) {
     start();
     publish(20);
