@@ -78,6 +78,8 @@ def test_a_group_is_not_retired_while_the_daemon_of_its_workers_is_away(
         here, there = overlay.add("a"), overlay.add("b")
         processes.callback(start_worker(processes, there).kill)
         becomes(lambda: group(here).get("workers"), 1)
+        # A restarted daemon knows a host from its description, which follows a moment after a join.
+        becomes(lambda: len(here.get("/state?prefix=.grapevine/s/")["entries"]), 2)
         there.stop(ending)
         if restarts:
             here.restart()
