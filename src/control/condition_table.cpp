@@ -68,12 +68,13 @@ constexpr ConditionRule kConditionRules[] = {
      "refused",
      "start more workers, free disk space, or raise `backlog_bytes`"},
     {ConditionKind::group_dropping, "group_dropping", Severity::error, ConditionScope::overlay,
-     "in the last seven minutes a full group that is neither declared nor established, and has no "
-     "worker, has not taken an event of this host",
+     "in the last seven minutes a full group has not taken an event of this host, because it has "
+     "no worker and is not established",
      "start a worker, or run `grapevine retire --group`"},
     {ConditionKind::group_impaired, "group_impaired", Severity::warning, ConditionScope::overlay,
-     "this host cannot store or read the jobs of a group, or its topics are in `subscriber_topics`",
-     "repair the disk, or remove the topics from the setting"},
+     "this host cannot store or read the jobs of a group, or is ephemeral and has no second host "
+     "for them, or the topics are in `subscriber_topics`",
+     "repair the disk, start a lasting host, or remove the topics from the setting"},
     {ConditionKind::group_job_failing, "group_job_failing", Severity::warning,
      ConditionScope::overlay, "a job has failed 20 times",
      "read the log of a worker; let it return normally to give the job up"},

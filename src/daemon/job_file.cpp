@@ -80,12 +80,12 @@ struct JobFile::State : std::enable_shared_from_this<State> {
         if (!commit.written.empty()) GV_TRY_VOID(open());
         if (!store) return measure();
         std::vector<runtime::StoreWrite> writes;
-        writes.reserve(commit.erased.size() + commit.written.size());
-        for (protocol::KeyRange& keys : commit.erased)
-            writes.push_back({kJobsBucket, std::move(keys.first), {}, std::move(keys.last)});
+        writes.reserve(commit.written.size());
+        for (const protocol::KeyRange& keys : commit.erased)
+            GV_TRY_VOID(store->erase(kJobsBucket, keys.first, keys.last));
         for (protocol::StoreRow& row : commit.written)
             writes.push_back({kJobsBucket, std::move(row.key), std::move(row.value)});
-        if (!writes.empty()) GV_TRY_VOID(store->apply(writes, runtime::Durability::flush));
+        if (!commit.is_empty()) GV_TRY_VOID(store->apply(writes, runtime::Durability::flush));
         if (commit.is_scrubbed) {
             GV_TRY_VOID(store->scrub());
         } else if (!commit.erased.empty() || commit.written.empty()) {

@@ -62,6 +62,31 @@ control::GroupView view_of(const protocol::Node& node, Instant now, wire::GroupI
     return view;
 }
 
+/// The message continues "group 'NAME'".
+std::optional<Refusal> find_impairment(const Overlay& overlay, Instant now,
+                                       const protocol::Group& group,
+                                       const protocol::Group::Status& status) {
+    const protocol::Node& node = overlay.node();
+    const auto found = [](std::string message, std::string cure) {
+        return Refusal{Refusal::Code::unavailable, std::move(message), std::move(cure), ""};
+    };
+    if (const auto overlap = node.groups().find_obstacle(group.terms().pattern))
+        return found("can miss jobs: " + overlap->message, overlap->cure);
+    if (const auto failure = node.groups().disk().failure(now))
+        return found("cannot store jobs on this host: " + failure->message, failure->cure);
+    if (status.has_unreadable) {
+        return found(
+            "has jobs that this host cannot read from its disk",
+            "check the disk, and restart the daemon, which then fetches them from other hosts");
+    }
+    if (overlay.settings().jobs.is_ephemeral && group.limit().own_bytes() > 0 &&
+        protocol::Standbys(node.membership(), node.records()).first_alive() == kNobody) {
+        return found("has jobs that would end with this ephemeral host, as no other can store them",
+                     "start a host with a lasting disk, or free space there");
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 control::GroupView view_of_group(const protocol::Node& node, Instant now, wire::GroupId id) {
@@ -98,14 +123,13 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
             add(group_without_workers, "has waiting jobs, and no worker",
                 "start a worker, or discard its jobs with: " + retire);
         }
-        const auto obstacle = limit.obstacle(now);
-        if (obstacle && now < status.refused_at + control::kLossWarningTime) {
+        const bool refuses =
+            now < status.refused_at + control::kLossWarningTime && limit.obstacle(now);
+        if (refuses ||
+            limit.own_bytes() > limit.bytes_max(now) / (had_backlog.contains(id) ? 3 : 2)) {
             with_backlog_.insert(id);
-            add(group_backlog, "has no room on this host, so its publishers are refused",
-                obstacle->cure);
-        } else if (limit.own_bytes() > limit.bytes_max(now) / (had_backlog.contains(id) ? 3 : 2)) {
-            with_backlog_.insert(id);
-            add(group_backlog, "has a backlog that has filled half of its room on this host",
+            add(group_backlog,
+                "has used half or all of its room on this host; a full group takes no more jobs",
                 "start more workers, free disk space or raise backlog_bytes, or discard its jobs "
                 "with: " +
                     retire);
@@ -126,15 +150,8 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
                 "if the worker hangs, restart it, and give it a timeout");
             break;
         }
-        if (const auto overlap = groups.find_obstacle(group.pattern)) {
-            add(group_impaired, "can miss jobs: " + overlap->message, overlap->cure);
-        } else if (const auto failure = groups.disk().failure(now)) {
-            add(group_impaired, "cannot store jobs on this host: " + failure->message,
-                failure->cure);
-        } else if (status.has_unreadable) {
-            add(group_impaired, "has jobs that this host cannot read from its disk",
-                "check the disk, and restart the daemon, which then fetches them from other hosts");
-        }
+        if (auto impairment = find_impairment(overlay, now, *each, status))
+            add(group_impaired, impairment->message, std::move(impairment->cure));
     }
 }
 

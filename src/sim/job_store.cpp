@@ -86,9 +86,9 @@ void JobStore::crash(Crash crash) {
         requests_.empty() ? nullptr : std::get_if<protocol::CommitJobs>(&requests_.front());
     Random& random = world_.random();
     if (commit == nullptr || world_.disk_faults(host_).is_full || random.chance(0.5)) return;
+    if (random.chance(0.3)) commit->written.clear();  // The erasures come first.
     if (crash == Crash::torn) {
         // A log keeps the old value of a row, so only new rows can be torn.
-        commit->erased.clear();
         std::erase_if(commit->written, [&](const protocol::StoreRow& row) {
             return random.chance(0.3) ||
                    !world_.disk(host_).read(kJobBucket, row.key, row.key).empty();

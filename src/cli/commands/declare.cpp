@@ -10,15 +10,17 @@ struct DeclareCommand : OverlayCommand {
     TextOption topic{this, "topic TOPIC",
                      "The events that are jobs; * stands for one word, > for all following ones.",
                      kRequired};
-    TextOption group{this, "group GROUP", "The name that its workers will use.", kRequired};
+    TextOption group{this, "group GROUP", "The name that its workers will use.", kRequired,
+                     NotEmpty{}};
     Flag from_now{this, "--from-now", "A new group takes no event that was published before."};
 
     Attempt<void> run() override {
         const json::object wanted{{"topic", *topic}, {"from_now", *from_now}};
         return print(GV_TRY(remote.send("PUT", "/groups/" + percent_encoded(*group), wanted)),
                      [](const json::value& declared, const Paint&) {
-                         return fmt::format("the group {} keeps the jobs of {}\n",
-                                            text_at(declared, "name"), text_at(declared, "topic"));
+                         return fmt::format("the group {} keeps the jobs of {}; waiting: {}\n",
+                                            text_at(declared, "name"), text_at(declared, "topic"),
+                                            number_at(declared, "waiting"));
                      });
     }
 };

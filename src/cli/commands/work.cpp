@@ -295,7 +295,7 @@ void add_work(Commands& commands) {
 
 Each event goes to one worker of the group. The command gets the payload on standard input, and
 GRAPEVINE_TOPIC, GRAPEVINE_EVENT_ID, GRAPEVINE_ATTEMPT and GRAPEVINE_OVERLAY. Exit code 0 finishes
-the job. Any other end fails it, and it is tried again. Jobs live in memory, and can run twice.
+the job. Any other end fails it, and it is tried again. Jobs have no order, and can run twice.
 
 After SIGTERM or Ctrl-C it takes no more jobs, and waits for the running ones; a unit of systemd
 needs KillMode=mixed for that. A second signal kills them.)");

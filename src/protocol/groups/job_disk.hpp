@@ -22,8 +22,9 @@ struct JobSettings {
     bool is_ephemeral = false;
 };
 
-/// Erase, then write, in one flushed transaction. Then call `Groups::committed`. A commit without
-/// changes only asks for the free space, and needs no file.
+/// Erase, then write in one transaction, and flush. Then call `Groups::committed`. A crash may
+/// leave only some erasures. A commit without changes only asks for the free space, and needs no
+/// file.
 struct CommitJobs {
     std::vector<KeyRange> erased{};
     std::vector<StoreRow> written{};

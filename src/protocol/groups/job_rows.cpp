@@ -43,8 +43,7 @@ std::uint64_t checksum_of_row(const StoreRow& row) {
 
 /// `write` appends the content.
 StoreRow make_store_row(std::string key, const auto& write) {
-    StoreRow row{std::move(key), Bytes(kChecksumBytes)};
-    row.value.push_back(kJobRowFormat);
+    StoreRow row{std::move(key), Bytes(kChecksumBytes + 1, kJobRowFormat)};
     write(row.value);
     ByteFiller(row.value).integer(checksum_of_row(row));
     return row;

@@ -20,7 +20,7 @@ namespace grapevine::protocol {
 ///     the state of a stream            twice a second while it changes, if we have its jobs
 ///     the state of all streams         at a clean stop
 ///
-/// Only finished jobs are erased, together with the state that says so. The state is erased when
+/// Only finished jobs are erased, in the commit of the state that says so. The state is erased when
 /// the stream has ended, and the shared map has its record (finished_streams.hpp).
 class JobWriter {
 public:

@@ -405,7 +405,8 @@ struct Store::State {
         put = GV_TRY(prepare("REPLACE INTO entries VALUES(?1, ?2, ?3)"));
         erase = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key=?2"));
         erase_range =
-            GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key BETWEEN ?2 AND ?3"));
+            GV_TRY(prepare("DELETE FROM entries WHERE rowid IN (SELECT rowid FROM entries"
+                           " WHERE bucket=?1 AND key BETWEEN ?2 AND ?3 LIMIT ?4)"));
         clear = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1"));
         return {};
     }
@@ -419,7 +420,6 @@ struct Store::State {
     }
 
     Outcome<void> write(const StoreWrite& change) {
-        if (!change.last_key.empty()) return write_with(erase_range, change);
         if (!change.value) return write_with(change.key.empty() ? clear : erase, change);
         GV_TRY_VOID(write_with(overwrite, change));
         if (sqlite3_changes(database.get()) > 0) return {};
@@ -430,7 +430,6 @@ struct Store::State {
         const Use use(statement);
         use.bind(1, change.bucket);
         if (statement != clear) use.bind(2, change.key);
-        if (statement == erase_range) use.bind(3, change.last_key);
         if (change.value) use.bind(3, *change.value);
         if (use.step() == SQLITE_DONE) return {};
         return std::unexpected(refuse(database.get(), file));
@@ -570,6 +569,23 @@ bool Store::is_current() const {
 
 int Store::schema() const {
     return state_->version;
+}
+
+Outcome<void> Store::erase(std::string_view bucket, std::string_view first, std::string_view last) {
+    // Each row changes about one page, so a transaction fits the log as it is.
+    constexpr int kRows = 64;
+    GV_TRY_VOID(state_->choose(Durability::lazy));
+    state_->has_unsynced = true;
+    do {
+        const Use use(state_->erase_range);
+        use.bind(1, bucket);
+        use.bind(2, first);
+        use.bind(3, last);
+        sqlite3_bind_int(use.statement, 4, kRows);
+        if (use.step() != SQLITE_DONE)
+            return std::unexpected(refuse(state_->database.get(), state_->file));
+    } while (sqlite3_changes(state_->database.get()) == kRows);
+    return {};
 }
 
 Outcome<std::uint64_t> Store::unused_bytes() const {

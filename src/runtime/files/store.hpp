@@ -27,7 +27,6 @@ struct StoreWrite {
     std::string bucket;
     std::string key;
     std::optional<Bytes> value;
-    std::string last_key{};  ///< If it is not empty, all keys from `key` to this one are erased.
 };
 
 struct StoreEntry {
@@ -85,6 +84,9 @@ public:
     Outcome<void> apply(std::span<const StoreWrite> writes, Durability durability);
 
     // -- For `Kind::jobs` --
+    /// Erases the keys from `first` to `last` lazily, in many small transactions. One large one
+    /// would need as much free space for its log as it frees.
+    Outcome<void> erase(std::string_view bucket, std::string_view first, std::string_view last);
     /// The bytes of the file that new values can use.
     [[nodiscard]] Outcome<std::uint64_t> unused_bytes() const;
     /// If most of a large file is unused, gives a part of that back to the file system.

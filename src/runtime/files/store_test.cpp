@@ -49,7 +49,7 @@ TEST(Store, a_range_of_keys_is_listed_and_erased) {
     Store store = open_at(folder.path());
     ASSERT_TRUE(apply(store, {put("a", "1"), put("b", "2"), put("c", "3"), put("d", "4")}));
     EXPECT_EQ(store.list("bucket", "b", 10, "c")->size(), 2U);
-    ASSERT_TRUE(apply(store, {{"bucket", "b", std::nullopt, "c"}}));
+    ASSERT_TRUE(store.erase("bucket", "b", "c"));
     EXPECT_EQ(*store.list("bucket"),
               (std::vector<StoreEntry>{{"a", bytes_of("1")}, {"d", bytes_of("4")}}));
 }
@@ -59,7 +59,7 @@ TEST(Store, a_file_of_jobs_gives_its_space_back) {
     Store store = Store::open(folder.path(), Store::Kind::jobs).value();
     for (int row = 10; row < 42; ++row)
         ASSERT_TRUE(apply(store, {put(std::to_string(row), std::string(1U << 20U, 'x'))}));
-    ASSERT_TRUE(apply(store, {{"bucket", "10", std::nullopt, "40"}}));
+    ASSERT_TRUE(store.erase("bucket", "10", "40"));
     EXPECT_GT(*store.unused_bytes(), 30U << 20U);
     for (int step = 0; step < 4; ++step) ASSERT_TRUE(store.shrink());
     EXPECT_LT(fs::file_size(folder.path() / "jobs.db"), 6U << 20U);
@@ -249,18 +249,19 @@ TEST(StoreAsRoot, a_full_disk_is_refused_and_once_there_is_room_it_goes_on) {
     EXPECT_EQ(outcome, 0);
 }
 
-// The rows that stay are at the end of the file, and larger than the free space.
+// Both the erased rows and those that stay, at the end of the file, exceed the free space.
 int shrink_on_a_small_disk(const fs::path& folder) {
     if (::unshare(CLONE_NEWNS) != 0) return 77;
     if (::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) return 77;
     if (::mount("tmpfs", folder.c_str(), "tmpfs", 0, "size=20m") != 0) return 77;
     Store store = Store::open(folder / "jobs", Store::Kind::jobs).value();
-    for (int row = 100; row < 270; ++row) {
-        if (!apply(store, {put(std::to_string(row), std::string(100'000, 'x'))})) return 1;
+    for (int row = 10'000; row < 18'000; ++row) {
+        if (!apply(store, {put(std::to_string(row), std::string(2000, 'x'))})) return 1;
     }
-    if (!apply(store, {{"bucket", "100", std::nullopt, "199"}}) || !store.shrink()) return 2;
+    if (!store.erase("bucket", "10000", "14999") || !store.shrink()) return 2;
     if (!store.scrub()) return 3;
-    return fs::space(folder).available > (12U << 20U) && store.list("bucket")->size() == 70 ? 0 : 4;
+    return fs::space(folder).available > (12U << 20U) && store.list("bucket")->size() == 3000 ? 0
+                                                                                              : 4;
 }
 
 TEST(StoreAsRoot, a_file_of_jobs_shrinks_on_a_disk_that_is_almost_full) {

@@ -198,6 +198,20 @@ TEST_F(StoredJobsTest, without_the_flush_quick_jobs_need_no_disk_and_others_get_
     EXPECT_EQ(groups.finish(), "");
 }
 
+TEST_F(StoredJobsTest, an_ephemeral_host_warns_while_no_other_can_store_its_jobs) {
+    settings.is_ephemeral = true;
+    start();
+    groups.stop(1);
+    publish(1);
+    EXPECT_EQ(conditions(0), Texts{});
+    groups.stop(2);
+    publish(1);
+    EXPECT_TRUE(groups.await_responses(0, 1s));
+    EXPECT_EQ(conditions(0), Texts{"group_impaired warning"});
+    world.start(1);
+    EXPECT_TRUE(world.run_until([&] { return conditions(0).empty(); }, 5s));
+}
+
 TEST_F(StoredJobsTest, a_group_that_begins_now_takes_no_retained_event) {
     ASSERT_TRUE(start_and_converge(world));
     publish(5);
