@@ -1087,6 +1087,7 @@ export interface components {
             failing: number;
             failures_max: number;
             bytes: number;
+            own_bytes: number;
             bytes_max: number;
             done: number;
             failed: number;
@@ -1096,6 +1097,10 @@ export interface components {
         };
         GroupList: {
             groups: components["schemas"]["Group"][];
+        };
+        GroupDeclaration: {
+            topic: string;
+            from_now?: boolean;
         };
         SqlBody: {
             sql: string;
@@ -1631,6 +1636,7 @@ export type JobAnswers = components['schemas']['JobAnswers'];
 export type GroupHost = components['schemas']['GroupHost'];
 export type Group = components['schemas']['Group'];
 export type GroupList = components['schemas']['GroupList'];
+export type GroupDeclaration = components['schemas']['GroupDeclaration'];
 export type SqlBody = components['schemas']['SqlBody'];
 export type Table = components['schemas']['Table'];
 export type AggregateDefinition = components['schemas']['AggregateDefinition'];
