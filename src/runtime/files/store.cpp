@@ -405,7 +405,7 @@ struct Store::State {
         put = GV_TRY(prepare("REPLACE INTO entries VALUES(?1, ?2, ?3)"));
         erase = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key=?2"));
         erase_range =
-            GV_TRY(prepare("DELETE FROM entries WHERE rowid IN (SELECT rowid FROM entries"
+            GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key IN (SELECT key FROM entries"
                            " WHERE bucket=?1 AND key BETWEEN ?2 AND ?3 LIMIT ?4)"));
         clear = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1"));
         return {};
