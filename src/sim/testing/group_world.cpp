@@ -567,7 +567,8 @@ std::string owner_restarts(std::uint64_t seed) {
     World& world = groups.world;
     if (!start_and_converge(world)) return "the hosts do not converge";
     groups.hire(1, {.slots = 8, .job_time = std::chrono::seconds(20)});
-    world.run_for(std::chrono::seconds(2));
+    // Between two rounds, in which the owner would store its state and send it to a standby.
+    world.run_for(milliseconds(2100));
     for (int job = 0; job < 16; ++job) groups.publish(0);
     world.run_for(milliseconds(20));
     // Only the host that runs the first jobs knows of them, and its notes are slow to arrive.

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <fmt/core.h>
 
+#include "protocol/groups/limits.hpp"
 #include "sim/dice.hpp"
 #include "sim/testing.hpp"
 #include "sim/testing/group_world.hpp"
@@ -160,7 +161,7 @@ std::string backlog_beyond_memory(std::uint64_t seed) {
     if (seed % 4 >= 2) groups.crash(0, Crash::disk_lost);
     for (const HostIndex host : {2U, 3U}) groups.hire(host, {.slots = 16, .job_time = 5ms});
     world.run_until(watch_memory, 120s, 100ms);
-    if (peak > 2 * 4 * config.protocol.retention_bytes)
+    if (peak > 2 * kJobCacheRetentions * config.protocol.retention_bytes)
         return fmt::format("a host had {} bytes of jobs in memory", peak);
     return groups.finish();
 }
