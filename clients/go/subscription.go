@@ -3,6 +3,7 @@ package grapevine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sort"
 	"strings"
 )
@@ -33,7 +34,7 @@ type Subscription struct {
 	unread   []unreadItem // The daemon limits it.
 	position map[string]string
 	reported string // The progress that the daemon knows.
-	losses   lossLog
+	losses   countLog
 
 	missedCause string
 }
@@ -58,7 +59,7 @@ func (c *Client) Subscribe(ctx context.Context, filter Filter) (*Subscription, e
 		asked:    make(chan func()),
 		ended:    make(chan struct{}),
 		position: map[string]string{},
-		losses:   lossLog{log: &c.http.log, topics: filter.Topics},
+		losses:   countLog{log: &c.http.log, line: filter.describeLoss},
 	}
 	s.begin(filter.Cursor)
 	if err := c.session.add(ctx, "subscriptions", &s.part, s); err != nil {
@@ -282,8 +283,18 @@ func (s *Subscription) take(wire *wireItem, line []byte) error {
 		return err
 	}
 	if gap, isGap := item.(Gap); isGap {
-		s.losses.add(gap)
+		s.losses.add(gap.Last - gap.First + 1)
 	}
 	s.unread = append(s.unread, unreadItem{wire.Type, wire.Cursor, item, nil, wire.Cause})
 	return nil
+}
+
+func (f Filter) describeLoss(count uint64) error {
+	topics := strings.Join(f.Topics, ", ")
+	if topics == "" {
+		topics = ">"
+	}
+	return fmt.Errorf("the subscription to '%s' has lost %d event(s), counted over all topics: "+
+		"the program has read too slowly, or a daemon was stopped or cut off; "+
+		"read faster or raise retention_bytes, and read the present state again", topics, count)
 }

@@ -1,15 +1,27 @@
 """Following events and changes."""
 
 import collections
+import functools
 import time
 from typing import Self
 
+from ._background_log import background_log
 from ._batch import cursor_after
+from ._count_log import CountLog
 from ._errors import Closed, Error
-from ._loss_log import LossLog
 from ._session import Part, Session
 from ._values import Event, Item, Json, Missed, read_item
 from ._waiting import Deadline, Signal
+
+
+def _log_losses(topics: list[str], count: int) -> None:
+    background_log.warning(
+        "grapevine: the subscription to '%s' has lost %d event(s), counted over all "
+        "topics: the program has read too slowly, or a daemon was stopped or cut off; "
+        "read faster or raise retention_bytes, and read the present state again",
+        ", ".join(topics) or ">",
+        count,
+    )
 
 
 class Subscription(Part):
@@ -26,7 +38,7 @@ class Subscription(Part):
         self._sequence = 0  # Of the last event that the application has got from it.
         self._position: dict[str, str] = {}
         self._missed_cause = ""
-        self._losses = LossLog(wanted["topics"])
+        self._losses = CountLog(functools.partial(_log_losses, wanted["topics"]))
 
     @property
     def is_connected(self) -> bool:

@@ -1,15 +1,23 @@
 import { ReceivedBatch } from "./batch.js";
-import { LossLog } from "./loss_log.js";
+import { CountLog } from "./count_log.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Filter, Item } from "./values.js";
 import { abortable } from "./waiting.js";
 import { readItem, type WireItem } from "./wire.js";
 
+function lossOf(topics: readonly string[], count: number): Error {
+  return new Error(
+    `the subscription to '${topics.join(", ") || ">"}' has lost ${count} event(s), counted ` +
+      "over all topics: the program has read too slowly, or a daemon was stopped or cut off; " +
+      "read faster or raise retention_bytes, and read the present state again",
+  );
+}
+
 /** Items in order. Leaving a `for await` loop closes it. */
 export class Subscription extends Part implements AsyncIterableIterator<Item> {
   readonly #unread: WireItem[] = []; // The daemon limits it.
   readonly #position = new Map<string, string>();
-  readonly #losses: LossLog;
+  readonly #losses: CountLog;
   #batch?: ReceivedBatch; // Its events change the position only when that is needed.
   #missedCause = "";
 
@@ -27,7 +35,7 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
       from,
       reports_progress: true,
     });
-    this.#losses = new LossLog(topics ?? [], (error) => session.onError(error));
+    this.#losses = new CountLog((count) => session.onError(lossOf(topics ?? [], count)));
     if (filter.cursor) this.#begin(filter.cursor);
   }
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -16,7 +17,7 @@ import java.util.stream.Stream;
 public final class Subscription extends Part {
   private final Queue<Unread> unread = new ArrayDeque<>(); // The daemon limits it.
   private final Map<String, String> position = new HashMap<>();
-  private final LossLog losses;
+  private final CountLog losses;
   private boolean isCursorPending; // Items can overtake the answer that has the first cursor.
   private volatile String missedCause = "";
   private ReceivedBatch batch; // Not null while a part of a batch has been read.
@@ -26,8 +27,8 @@ public final class Subscription extends Part {
 
   Subscription(Session session, Filter filter) {
     super(session, "subscriptions", filter.body());
-    var topics = new Json(wanted).each("topics");
-    losses = new LossLog(session.http.deadline, topics.map(Json::text).toList());
+    var topics = new Json(wanted).each("topics").map(Json::text).toList();
+    losses = new CountLog(session.http.deadline, count -> describeLoss(topics, count));
     wanted.put("reports_progress", true);
     begin(filter.cursor);
   }
@@ -186,7 +187,14 @@ public final class Subscription extends Part {
 
   /** Only an item "batch" has events. */
   void take(Json item, EventBatch events) {
-    if (item.text("type").equals("gap")) losses.add(item.as(Item.Gap.class));
+    if (item.text("type").equals("gap")) losses.add(item.number("last") - item.number("first") + 1);
     unread.add(new Unread(item, events));
+  }
+
+  private static String describeLoss(List<String> topics, long count) {
+    return "the subscription to '%s' has lost %s event(s), counted over all topics: "
+            .formatted(topics.isEmpty() ? ">" : String.join(", ", topics), count)
+        + "the program has read too slowly, or a daemon was stopped or cut off; "
+        + "read faster or raise retention_bytes, and read the present state again";
   }
 }

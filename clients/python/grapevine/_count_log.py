@@ -1,12 +1,11 @@
-"""Logs the gaps of one subscription, with a limit on the rate of its lines."""
+"""Logs how often something has happened, with a limit on the rate of its lines."""
 
 import atexit
 import math
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Callable
 
-from ._background_log import background_log
 from ._fork import check_for_fork, start_thread
 from ._waiting import Deadline, Signal
 
@@ -14,15 +13,16 @@ from ._waiting import Deadline, Signal
 _LINE_INTERVAL_SECONDS = 10
 
 
-class LossLog:
-    def __init__(self, topics: Sequence[str]) -> None:
-        self._topics = topics
+class CountLog:
+    def __init__(self, write: Callable[[int], object]) -> None:
+        """`write` runs under a lock, so it must use the background log."""
+        self._write = write
         self.reset_after_fork()
 
     def reset_after_fork(self) -> None:
-        """The parent logs the earlier losses."""
+        """The parent logs the earlier count."""
         self._flushed = Signal(threading.RLock())
-        self._count = 0  # Lost events that no line has reported yet.
+        self._count = 0  # What no line has reported yet.
         self._next_line_at = -math.inf
 
     def add(self, count: int) -> None:
@@ -35,7 +35,7 @@ class LossLog:
                 return self.flush()
             _waiting.add(self)
             try:
-                start_thread("grapevine losses", self._flush_later)
+                start_thread("grapevine count", self._flush_later)
             except RuntimeError:  # Python 3.12 starts no thread while the program ends.
                 self.flush()
 
@@ -44,13 +44,7 @@ class LossLog:
             count, self._count = self._count, 0
             if not count:
                 return
-            background_log.warning(
-                "grapevine: the subscription to '%s' has lost %d event(s), counted over all "
-                "topics: the program has read too slowly, or a daemon was stopped or cut off; "
-                "read faster or raise retention_bytes, and read the present state again",
-                ", ".join(self._topics) or ">",
-                count,
-            )
+            self._write(count)
             self._next_line_at = time.monotonic() + _LINE_INTERVAL_SECONDS
             _waiting.discard(self)
             self._flushed.notify()
@@ -62,7 +56,7 @@ class LossLog:
                 self.flush()
 
 
-_waiting: set[LossLog] = set()  # Those with losses that no line has reported yet.
+_waiting: set[CountLog] = set()  # The logs with a count that no line has reported yet.
 
 
 @atexit.register
