@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"time"
 )
 
@@ -46,6 +45,7 @@ type Worker struct {
 	open         context.Context // Ends when the worker begins to close.
 	beginClosing context.CancelFunc
 	closed       chan struct{}
+	failures     *failureLog
 
 	running    map[*Job]struct{} // After a timeout, one id can run twice.
 	answers    []jobAnswer       // Those that the daemon has not confirmed, oldest first.
@@ -70,6 +70,7 @@ func (c *Client) Work(
 	w := &Worker{
 		topic: topic, group: group, function: function, options: options,
 		closed: make(chan struct{}), running: map[*Job]struct{}{},
+		failures: newFailureLog(&c.http.log, group),
 	}
 	w.open, w.beginClosing = context.WithCancel(ctx)
 	c.session.prepare("workers", &w.part, w)
@@ -121,6 +122,7 @@ func (w *Worker) closeWhenDue() {
 	w.read(func() { w.attachedTo = nil })
 	s.enqueue(func() { _ = s.putIfDue(&w.part) }) // A refusal ends the worker, and Err has it.
 	_ = w.until(context.Background(), func() bool { return len(w.running) == 0 })
+	w.failures.repetitions.flush()
 
 	ctx, cancel := context.WithTimeout(w.life, s.http.Timeout)
 	defer cancel()
@@ -177,12 +179,9 @@ func (w *Worker) run(job *Job) {
 	err := errGoexit
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
-		}
-		if err != nil {
-			w.session.http.log.add(fmt.Errorf(
-				"the job %s of the group '%s' failed in attempt %d: %w",
-				job.ID, w.group, job.Attempt, err))
+			w.failures.addPanic(job, cause)
+		} else if err != nil {
+			w.failures.add(job, err, "")
 		}
 		w.update(func() {
 			delete(w.running, job)

@@ -2,7 +2,19 @@
 
 import logging
 
-log = logging.getLogger("grapevine")
+
+class _Log(logging.LoggerAdapter[logging.Logger]):
+    """By default, `dictConfig` and `fileConfig` disable each logger that they do not name.
+
+    Failed jobs and lost events would then leave no trace. A level still silences the log.
+    """
+
+    def isEnabledFor(self, level: int) -> bool:
+        self.logger.disabled = False
+        return super().isEnabledFor(level)
+
+
+log = _Log(logging.getLogger("grapevine"))
 
 
 class Error(Exception):

@@ -13,6 +13,7 @@ from collections.abc import Callable
 
 from ._background_log import background_log
 from ._errors import Error, Refused, log
+from ._failure_log import FailureLog
 from ._fork import check_for_fork, start_thread
 from ._http import pauses
 from ._progress import is_final
@@ -41,6 +42,7 @@ class Worker(Part):
         if timeout is not None:
             wanted["timeout_ms"] = math.ceil(timeout * 1000)
         super().__init__(session, wanted)
+        self._failures = FailureLog(group)
         self._running: set[Run] = set()
         self._unconfirmed: list[Run] = []  # Runs that have ended, in that order.
         self._accepted_in: str | None = None  # The id of the last session that has accepted it.
@@ -107,6 +109,7 @@ class Worker(Part):
     def _reset_after_fork(self) -> None:
         super()._reset_after_fork()
         self._running = set()
+        self._failures.repetitions.reset_after_fork()
 
     def _body(self) -> Json:
         if self._attached_to == self._session.id:
@@ -141,6 +144,7 @@ class Worker(Part):
         if self._unconfirmed:
             message = "grapevine: the daemon lacks the results of %d jobs, which may run again"
             background_log.warning(message, len(self._unconfirmed))
+        self._failures.repetitions.flush()
         self._session.end(self)
 
     def _send_answers(self, is_over: Callable[[], object], deadline: Deadline) -> None:
@@ -185,8 +189,7 @@ class Run:
         self.is_done = error is None
         if error is None or self.worker._is_inherited:  # The child of a fork has no such job.
             return False
-        message = "grapevine: the job %s of '%s' has failed in attempt %d"
-        log.exception(message, self.job.id, self.worker._wanted["group"], self.job.attempt)
+        self.worker._failures.add(self.job, error)
         return isinstance(error, Exception)
 
     def end(self) -> None:

@@ -1,6 +1,7 @@
 // Runs the jobs of a group. The daemon keeps to the slots, so each job starts when it arrives.
 import { signalOfClose } from "./closable.js";
-import { isFinalRefusal, Refused, toError } from "./errors.js";
+import { isFinalRefusal, Refused } from "./errors.js";
+import { FailureLog } from "./failure_log.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Job, WorkOptions } from "./values.js";
 import { abortable, pauseMs, sleep } from "./waiting.js";
@@ -16,6 +17,7 @@ const idOf = (run: Run) => run.id;
 export class Worker extends Part {
   readonly #running = new Set<Run>();
   readonly #unconfirmed: Run[] = []; // Runs that have ended, in that order.
+  readonly #failures: FailureLog;
   #putIn?: string; // The id of the last session to which we sent the running jobs.
   #acceptedIn?: string; // The id of the last session that has accepted the worker.
   #isSending = false;
@@ -30,6 +32,7 @@ export class Worker extends Part {
   ) {
     const timeout_ms = timeoutMs === Infinity ? undefined : timeoutMs;
     super(session, "workers", { topic, group, slots: concurrency, timeout_ms });
+    this.#failures = new FailureLog(group, (error) => session.onError(error));
   }
 
   /** Resolves when the worker is closed. Rejects with a refusal of the daemon that ends it. */
@@ -73,10 +76,7 @@ export class Worker extends Part {
       await this.work.call(undefined, job);
       run.isDone = true;
     } catch (cause) {
-      const what = `the job ${id} of '${this.group}' has failed in attempt ${attempt}`;
-      const { stack = "", message } = toError(cause);
-      const why = stack.includes(message) ? stack : message; // Only V8's stack has the message.
-      this.session.onError(new Error(`${what}: ${why}`, { cause }));
+      this.#failures.add({ id, attempt }, cause);
     } finally {
       this.#running.delete(run);
       this.#unconfirmed.push(run);
@@ -127,6 +127,7 @@ export class Worker extends Part {
       session.onError(new Error(`closing still waits for jobs of '${this.group}'; ${cure}`));
       await changed.until(isIdle);
     }
+    this.#failures.repetitions.flush();
     await changed.until(() => this.error ?? !this.#unconfirmed.length, timeoutMs);
     const count = this.#unconfirmed.length;
     const message = `the daemon lacks the results of ${count} jobs, which may run again`;

@@ -28,6 +28,16 @@ final class ExitHook {
     unlessEnding(() -> Runtime.getRuntime().removeShutdownHook(thread));
   }
 
+  /** Whether the shutdown hooks have started. */
+  static boolean isEnding() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(Thread.currentThread()); // Only a hook is removed.
+      return false;
+    } catch (IllegalStateException ending) {
+      return true;
+    }
+  }
+
   private static void unlessEnding(Runnable change) {
     try {
       change.run();

@@ -437,6 +437,14 @@ final class Session {
 
   /** The cause may be null. */
   static void warn(String message, Throwable cause) {
-    System.getLogger("grapevine").log(System.Logger.Level.WARNING, message, cause);
+    var logger = System.getLogger("grapevine");
+    // A shutdown hook of java.util.logging removes all handlers, while jobs may still fail.
+    if ("java.logging".equals(logger.getClass().getModule().getName()) && ExitHook.isEnding()) {
+      if (!logger.isLoggable(System.Logger.Level.WARNING)) return;
+      System.err.println("grapevine: " + message);
+      if (cause != null) cause.printStackTrace();
+    } else {
+      logger.log(System.Logger.Level.WARNING, message, cause);
+    }
   }
 }

@@ -18,6 +18,7 @@ public final class Worker extends Part {
   private static final ThreadLocal<Session> SESSION_OF_JOB = new ThreadLocal<>();
   private final String group;
   private final Task task;
+  private final FailureLog failures;
   private final ExecutorService threads = Executors.newCachedThreadPool(Session::thread);
   // After a timeout, one id can run twice.
   private final Set<Job> running = Collections.newSetFromMap(new IdentityHashMap<>());
@@ -40,6 +41,7 @@ public final class Worker extends Part {
     wanted.putAll(Map.of("topic", topic, "group", group));
     this.group = group;
     this.task = task;
+    failures = new FailureLog(session.http.deadline, group);
   }
 
   /**
@@ -78,6 +80,7 @@ public final class Worker extends Part {
   private void finishClosing() {
     session.update(this);
     Session.await(lock, running::isEmpty, TimeLimit.after(FOREVER));
+    failures.repetitions.flush();
     Session.await(lock, () -> answers.isEmpty() || error != null, session.limit());
     boolean isDelivered;
     synchronized (lock) {
@@ -137,8 +140,7 @@ public final class Worker extends Part {
       task.run(job);
       isDone = true;
     } catch (Exception | Error failure) {
-      String message = "the job %s of the group '%s' failed in attempt %d: %s";
-      Session.warn(message.formatted(id, group, job.attempt(), failure), failure);
+      failures.add(job, failure);
     } finally {
       Thread.interrupted(); // A flag that the task has left would end the request.
       synchronized (lock) {
@@ -156,7 +158,7 @@ public final class Worker extends Part {
       if (isSending) return;
       isSending = true;
     }
-    for (int failures = 0; ; ) {
+    for (int errors = 0; ; ) {
       String streamId;
       List<Answer> batch;
       synchronized (lock) {
@@ -165,8 +167,8 @@ public final class Worker extends Part {
         streamId = claimedIn;
         batch = List.copyOf(answers.subList(0, Math.min(answers.size(), ANSWERS_PER_REQUEST_MAX)));
       }
-      if (post(streamId, batch)) failures = 0;
-      else LockSupport.parkNanos(Http.pauseMs(failures++) * 1_000_000);
+      if (post(streamId, batch)) errors = 0;
+      else LockSupport.parkNanos(Http.pauseMs(errors++) * 1_000_000);
     }
   }
 

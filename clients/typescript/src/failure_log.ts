@@ -1,0 +1,48 @@
+import { CountLog } from "./count_log.js";
+import { toError } from "./errors.js";
+import type { Job } from "./values.js";
+
+// All libraries have these values: see "Failed jobs" in clients/conformance/README.md.
+const KNOWN_MAX = 1024; // At the limit, all errors count as new again.
+const KNOWN_MS = 600_000;
+const KEY_LENGTH_MAX = 4096; // At the limit, the rest of a text distinguishes no errors.
+
+/** Reports each error of a worker's jobs once, and counts its repetitions. */
+export class FailureLog {
+  readonly repetitions: CountLog;
+  readonly #known = new Set<string>(); // The reported stacks, and stacks with their text.
+  #knownUntil = 0;
+  #lastRepeated = "";
+
+  constructor(
+    private readonly group: string,
+    private readonly report: (error: Error) => void,
+  ) {
+    this.repetitions = new CountLog((count) => {
+      const what = `jobs of '${group}' have failed ${count} more time(s) with known errors`;
+      report(new Error(`${what}, last ${this.#lastRepeated}`));
+    });
+  }
+
+  add({ id, attempt }: Pick<Job, "id" | "attempt">, cause: unknown): void {
+    const error = toError(cause);
+    const inner = error.cause instanceof Error ? ` (caused by ${String(error.cause)})` : "";
+    const text = String(error) + inner;
+    // A frame begins with "at" in V8, and has an "@" in other engines.
+    const frames = error.stack?.match(/^(\s+at |\S*@).*:\d+\)?$/gm) ?? [];
+    const stack = [error.name, ...frames].join("\n");
+    const key = `${stack}\n${text.slice(0, KEY_LENGTH_MAX)}`;
+    if (this.#known.size >= KNOWN_MAX || performance.now() >= this.#knownUntil) {
+      this.#known.clear();
+      this.#knownUntil = performance.now() + KNOWN_MS;
+    }
+    if (this.#known.has(key)) {
+      this.#lastRepeated = `${id}: ${text}`;
+      return this.repetitions.add(1);
+    }
+    const why = [text, ...(this.#known.has(stack) ? [] : frames)].join("\n");
+    this.#known.add(stack).add(key);
+    const what = `the job ${id} of '${this.group}' has failed in attempt ${attempt}`;
+    this.report(new Error(`${what}: ${why}`, { cause }));
+  }
+}
