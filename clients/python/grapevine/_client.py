@@ -268,8 +268,8 @@ class Client:
         """Joins a group, of which one worker gets each event of the pattern `topic` as a job.
 
         The function runs on up to `concurrency` threads. Returning finishes the job, and raising
-        fails it, so that it comes again. A job that takes more than `timeout` seconds also goes to
-        another worker, but is not interrupted here.
+        fails it, so that it comes again. A returned future is waited for. A job that takes more
+        than `timeout` seconds also goes to another worker, but is not interrupted here.
         """
         return ThreadWorker(self._session, topic, group, function, concurrency, timeout)._open()
 

@@ -17,6 +17,7 @@ from ._failure_log import FailureLog
 from ._fork import check_for_fork, start_thread
 from ._http import pauses
 from ._progress import is_final
+from ._results import finish
 from ._session import GRACE_SECONDS, Part, Session, sessions
 from ._values import Job, Json, bytes_at, read
 from ._waiting import Deadline, Signal
@@ -242,7 +243,7 @@ class ThreadWorker(Worker):
         while not self._is_inherited and (run := self._arrived.get()):
             try:
                 with run as job:
-                    _refuse_deferred(self._function(job))
+                    finish(self._function(job))
             except BaseException:  # Such as that of `sys.exit`, which fails only the job.
                 if self._is_inherited:
                     raise
@@ -259,17 +260,6 @@ _DEFERRING_KINDS = (
 def is_of_kind(function: object, *kinds: Callable[[object], bool]) -> bool:
     """Also for an object whose `__call__` is such a function."""
     return any(kind(each) for kind in kinds for each in (function, type(function).__call__))
-
-
-def _refuse_deferred(result: object) -> None:
-    """A lambda or a decorator can hide the kind of a function until it is called."""
-    if result is not None and (
-        inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result)
-    ):
-        raise TypeError(
-            f"the function has returned {result!r}, which nothing runs; do the work before "
-            "returning, or use grapevine.aio"
-        )
 
 
 def is_within_job() -> bool:

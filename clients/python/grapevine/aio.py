@@ -5,6 +5,7 @@ repeated, but may have had its effect.
 """
 
 import asyncio
+import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -26,6 +27,7 @@ from . import (
 from ._batch import entry_of
 from ._errors import Closed, NoAnswer, NotSent
 from ._publish_calls import PublishCalls
+from ._results import unfinished_in, wait_on_thread
 from ._tasks import TaskStarter, run_on_thread, run_steps, wait_for
 from ._values import DrainResult, Entry, Health, Instance, Item, Job, KeyChange, Query, QueryResult
 from ._waiting import Deadline
@@ -246,6 +248,24 @@ class Worker(_Part[_worker.Worker]):
         await wait_for(self._inner._session.changed, self._inner._has_ended)
 
 
+async def _finish(result: object) -> None:
+    """As `_results.finish`. Here a coroutine can run too, so a forgotten `await` loses nothing."""
+    pending, failures = unfinished_in(result), []
+    for work in pending:
+        try:
+            if inspect.isawaitable(work):
+                result = await work
+            elif isinstance(work, concurrent.futures.Future):
+                result = await asyncio.wrap_future(work)
+            else:
+                result = await run_on_thread(None, functools.partial(wait_on_thread, work))
+            pending += unfinished_in(result, work)
+        except Exception as failure:
+            failures.append(failure)
+    if failures:
+        raise failures[0]
+
+
 class _TaskWorker(_worker.Worker):
     def __init__(
         self,
@@ -266,7 +286,7 @@ class _TaskWorker(_worker.Worker):
 
         async def work(run: _worker.Run) -> None:
             with run as job:
-                await function(job)
+                await _finish(await function(job))
 
         self._tasks = TaskStarter(work, _worker.Run.end)
 

@@ -12,6 +12,9 @@ const DECLARE_KEYS = ["fromNow", "signal"];
 /** Unlike `instanceof`, this also works for values of another realm, such as a test's sandbox. */
 const kindOf = (value: unknown) => Object.prototype.toString.call(value).slice(8, -1);
 
+/** For such a function, and for its result. */
+export const isGenerator = (value: unknown): boolean => kindOf(value).includes("Generator");
+
 export function wrongType(given: unknown, wanted: string): TypeError {
   return new TypeError(`got a value of the type ${kindOf(given)}; pass ${wanted}`);
 }
@@ -98,10 +101,26 @@ export function checkAskOptions(options: object): void {
   if (other) throw new TypeError(`there is no option '${other}'; pass where instead`);
 }
 
+/** A second parameter can also be an optional one of the program's own, so its use decides. */
+function takesCallback(work: { length: number; toString(): string }): boolean {
+  if (work.length < 2) return false;
+  const source = work.toString();
+  // A bound function hides its source.
+  if (source.includes("[native code]")) return kindOf(work) !== "AsyncFunction";
+  const name = /^[^(]*\([^)]*,\s*(\w+)[\s,]*\)/.exec(source)?.[1];
+  if (!name) return false;
+  return /^(done|callback|cb|next)$/i.test(name) || new RegExp(`[^\\w$.]${name}\\(`).test(source);
+}
+
 /** The call of a generator would count as the whole job, although it runs nothing. */
 export function checkWork(work: unknown, options: WorkOptions): void {
-  if (typeof work !== "function" || kindOf(work).includes("Generator"))
+  if (typeof work !== "function" || isGenerator(work))
     throw wrongType(work, "a function that does the job, and returns or resolves then");
+  if (takesCallback(work))
+    throw new TypeError(
+      "a job gets no callback such as 'done'; pass a function of one parameter that returns a " +
+        "promise, or util.promisify(yourFunction)",
+    );
   requireKnownKey(options, WORK_KEYS, "options such as { concurrency: 4 }");
   refuseNearMisses(options, WORK_KEYS);
   const { concurrency = 1 } = options;

@@ -1,4 +1,5 @@
 // Runs the jobs of a group. The daemon keeps to the slots, so each job starts when it arrives.
+import { isGenerator } from "./arguments.js";
 import { signalOfClose } from "./closable.js";
 import { isFinalRefusal, Refused } from "./errors.js";
 import { FailureLog } from "./failure_log.js";
@@ -12,6 +13,15 @@ const ANSWERS_MAX = 1024; // The daemon's limit for one request. At the limit, t
 /** One delivery of a job. After a timeout, two of them can have the same id. */
 type Run = { id: string; isDone: boolean };
 const idOf = (run: Run) => run.id;
+
+/** Waits for all promises of an array, so that no retry runs beside them. Refuses a generator. */
+async function finish(result: unknown): Promise<void> {
+  for (const each of await Promise.allSettled(Array.isArray(result) ? result : [result])) {
+    if (each.status === "rejected") throw each.reason;
+    if (isGenerator(each.value))
+      throw new TypeError("the function has returned a generator, which nothing runs");
+  }
+}
 
 /** Runs the jobs of a group until it is closed. */
 export class Worker extends Part {
@@ -73,7 +83,8 @@ export class Worker extends Part {
     const run = { id, isDone: false };
     this.#running.add(run);
     try {
-      await this.work.call(undefined, job);
+      const result = await this.work.call(undefined, job);
+      if (result) await finish(result);
       run.isDone = true;
     } catch (cause) {
       this.#failures.add({ id, attempt }, cause);

@@ -280,6 +280,16 @@ public final class Client implements AutoCloseable {
     return session.add(new Worker(session, topic, group, task, options), limit());
   }
 
+  /** Runs one job at a time, with no timeout. */
+  public Worker workAsync(String topic, String group, Worker.AsyncTask task) {
+    return workAsync(topic, group, task, new WorkOptions());
+  }
+
+  /** As {@code work}, for a task that returns a future. The job keeps its slot until that ends. */
+  public Worker workAsync(String topic, String group, Worker.AsyncTask task, WorkOptions options) {
+    return work(topic, group, Worker.awaiting(task), options);
+  }
+
   /** Makes a group store its jobs, also before its first worker. Repeating it does no harm. */
   public void declare(String topic, String group) {
     http.putIdempotent("groups/" + escape(group), Map.of("topic", topic), limit());

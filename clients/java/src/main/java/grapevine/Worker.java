@@ -6,9 +6,12 @@ import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
 
 /** Runs jobs of one group, each on a thread, until it is closed. */
@@ -28,10 +31,19 @@ public final class Worker extends Part {
   private Thread closer; // Null until the worker begins to close.
   private boolean isClosed;
 
-  /** Returning finishes the job. After an exception, the group tries it again. */
+  /**
+   * Returning finishes the job. After an exception, the group tries it again. Java discards the
+   * value of a lambda here, so one that gives a future must be an {@link AsyncTask}.
+   */
   @FunctionalInterface
   public interface Task {
     void run(Job job) throws Exception;
+  }
+
+  /** The job ends with the future. If that fails or is cancelled, the group tries it again. */
+  @FunctionalInterface
+  public interface AsyncTask {
+    Future<?> start(Job job) throws Exception;
   }
 
   private record Answer(String id, boolean isDone) {}
@@ -59,6 +71,19 @@ public final class Worker extends Part {
   public void awaitEnd() {
     until(() -> false, FOREVER);
     close();
+  }
+
+  /** Also waits for a future in a future, which thenApply gives in place of thenCompose. */
+  static Task awaiting(AsyncTask task) {
+    Objects.requireNonNull(task, "the task is null");
+    return job -> {
+      Object result = task.start(job);
+      try {
+        while (result instanceof Future<?> future) result = future.get();
+      } catch (ExecutionException failed) {
+        throw failed.getCause() instanceof Exception cause ? cause : failed;
+      }
+    };
   }
 
   static boolean isInJobOf(Session session) {
