@@ -12,6 +12,7 @@ import queue
 from collections.abc import Callable
 
 from ._background_log import background_log
+from ._django import renewing_connections
 from ._errors import Error, Refused, log
 from ._failure_log import FailureLog
 from ._fork import check_for_fork, start_thread
@@ -242,7 +243,7 @@ class ThreadWorker(Worker):
     def _work(self) -> None:
         while not self._is_inherited and (run := self._arrived.get()):
             try:
-                with run as job:
+                with run as job, renewing_connections():
                     finish(self._function(job))
             except BaseException:  # Such as that of `sys.exit`, which fails only the job.
                 if self._is_inherited:

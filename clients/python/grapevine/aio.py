@@ -25,6 +25,7 @@ from . import (
     _worker,
 )
 from ._batch import entry_of
+from ._django import close_dead_connections
 from ._errors import Closed, NoAnswer, NotSent
 from ._publish_calls import PublishCalls
 from ._results import unfinished_in, wait_on_thread
@@ -286,6 +287,7 @@ class _TaskWorker(_worker.Worker):
 
         async def work(run: _worker.Run) -> None:
             with run as job:
+                await close_dead_connections()
                 await _finish(await function(job))
 
         self._tasks = TaskStarter(work, _worker.Run.end)
