@@ -19,6 +19,7 @@ from ._publisher import Publisher, close_publishers, event_request, publish_one
 from ._queries import Handler, Reply
 from ._registration import Registration
 from ._session import Session
+from ._stop_signals import StopSignals
 from ._subscription import Subscription
 from ._values import (
     Answer,
@@ -272,6 +273,24 @@ class Client:
         than `timeout` seconds also goes to another worker, but is not interrupted here.
         """
         return ThreadWorker(self._session, topic, group, function, concurrency, timeout)._open()
+
+    def run_worker(
+        self,
+        topic: str,
+        group: str,
+        function: Callable[[Job], object],
+        *,
+        concurrency: int = 1,
+        timeout: float | None = None,
+    ) -> None:
+        """Runs `work` until SIGTERM or Ctrl-C. Then it closes the client, which waits for all jobs.
+
+        Call it on the main thread. It raises if the daemon refuses the worker.
+        """
+        session = self._session
+        with StopSignals(lambda: session.changed.notify()) as stop, self:
+            worker = self.work(topic, group, function, concurrency=concurrency, timeout=timeout)
+            session.changed.wait(lambda: stop.has_arrived or worker._has_ended(), Deadline(None))
 
     def declare(self, topic: str, group: str, *, from_now: bool = False) -> None:
         """Makes a group store its jobs, also before its first worker. Repeating it does no harm.

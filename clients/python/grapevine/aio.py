@@ -29,6 +29,7 @@ from ._django import close_dead_connections
 from ._errors import Closed, NoAnswer, NotSent
 from ._publish_calls import PublishCalls
 from ._results import unfinished_in, wait_on_thread
+from ._stop_signals import StopSignals
 from ._tasks import TaskStarter, run_on_thread, run_steps, wait_for
 from ._values import DrainResult, Entry, Health, Instance, Item, Job, KeyChange, Query, QueryResult
 from ._waiting import Deadline
@@ -46,6 +47,8 @@ __all__ = [
 
 # The daemon accepts so many open queries of any size. At the limit, further calls of a loop wait.
 _OPEN_QUERIES_MAX = 32
+# A signal that reaches another thread does not wake the loop. Nothing special in this value.
+_SIGNAL_CHECK_SECONDS = 1
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -447,6 +450,29 @@ class Client:
         """See `grapevine.Client.work`. Each job is a task, and fails if that is cancelled."""
         worker = _TaskWorker(self._inner._session, topic, group, function, concurrency, timeout)
         return Worker(await _open(self, worker._open))
+
+    async def run_worker(
+        self,
+        topic: str,
+        group: str,
+        function: Callable[[Job], Awaitable[object]],
+        *,
+        concurrency: int = 1,
+        timeout: float | None = None,
+    ) -> None:
+        """See `grapevine.Client.run_worker`. A signal cancels no task."""
+        session = self._inner._session
+        with StopSignals(lambda: session.changed.notify()) as stop:
+            async with self:
+                worker = await self.work(
+                    topic, group, function, concurrency=concurrency, timeout=timeout
+                )
+
+                def is_over() -> bool:
+                    return stop.has_arrived or worker._inner._has_ended()
+
+                while not is_over():
+                    await wait_for(session.changed, is_over, Deadline(_SIGNAL_CHECK_SECONDS))
 
     async def __aenter__(self) -> Self:
         return self
