@@ -13,6 +13,8 @@ import {
   type Limits,
   msUntil,
   pauseMs,
+  runAfterListening,
+  runAt,
   sleep,
 } from "./waiting.js";
 import type { WireItem } from "./wire.js";
@@ -225,8 +227,16 @@ export class Session {
 
   /** Its failure ends the stream, so it waits as long as the stream does, whatever callers do. */
   #request<T>(method: string, path: string, body?: object): Promise<T> {
-    const limits = { deadline: performance.now() + SILENCE_MS_MAX, signal: this.#abort?.signal };
-    return this.http.requestOnce(method, `sessions/${this.id}/${path}`, body, limits);
+    const abort = this.#abort;
+    const limits = { deadline: Infinity, signal: abort?.signal };
+    const request = this.http.requestOnce<T>(method, `sessions/${this.id}/${path}`, body, limits);
+    return request.finally(this.#abortAfterSilence(abort));
+  }
+
+  /** A job that blocks the event loop must not end the stream: it would be given out again. */
+  #abortAfterSilence(abort?: AbortController): () => void {
+    const end = () => abort?.abort(new Unavailable("the daemon is silent"));
+    return runAfterListening(SILENCE_MS_MAX + RENEWAL_MS, () => this.http.nextTurn(), end);
   }
 
   #pathsOfInstances(): string[] {
@@ -305,19 +315,16 @@ export class Session {
   async #run(): Promise<void> {
     for (let failures = 0; !this.http.isClosed; failures++) {
       const abort = (this.#abort = new AbortController());
-      let timer: ReturnType<typeof setTimeout> | undefined;
+      const giveUp = () => abort.abort(new Error("the daemon is silent"));
+      let cancel = runAt(performance.now() + this.http.timeoutMs, giveUp);
       let renewedAt = -Infinity;
-      const allow = (ms: number) => {
-        clearTimeout(timer);
-        timer = setTimeout(() => abort.abort(new Error("the daemon is silent")), ms);
-      };
       const heard = (now: number) => {
         if (now - renewedAt < RENEWAL_MS) return;
         renewedAt = now;
-        allow(SILENCE_MS_MAX + RENEWAL_MS);
+        cancel();
+        cancel = this.#abortAfterSilence(abort);
       };
       try {
-        allow(this.http.timeoutMs);
         this.http.reset();
         const stream = await this.http.open("POST", "sessions", undefined, abort);
         await this.#read(stream, heard).catch(noAnswer);
@@ -325,7 +332,7 @@ export class Session {
         if (this.#isReady) failures = 0;
         this.#drop(error);
       }
-      clearTimeout(timer);
+      cancel();
       await sleep(pauseMs(failures));
     }
   }

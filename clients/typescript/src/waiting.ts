@@ -1,4 +1,5 @@
 const TIMER_MS_MAX = 2 ** 31 - 1; // A longer timer fires at once.
+const STEP_MS = 1000; // Nothing special in this value.
 
 /** What ends a call. Each deadline is a value of `performance.now()`. */
 export type Limits = { deadline: number; signal?: AbortSignal };
@@ -32,6 +33,34 @@ export function runAt(deadline: number, action: () => void): () => void {
   }
   let timer = start();
   return () => clearTimeout(timer);
+}
+
+/**
+ * A timeout for an answer, which a blocked event loop cannot use up: Node runs overdue timers
+ * before it reads what has arrived meanwhile. So this counts seconds, and lets sockets have their
+ * turn after each. Without `nextTurn` it is a plain timer. Returns a function that cancels it.
+ */
+export function runAfterListening(
+  ms: number,
+  nextTurn: () => Promise<void> | undefined,
+  action: () => void,
+): () => void {
+  const deadline = performance.now() + ms;
+  let isCancelled = false;
+  let cancel = runAt(performance.now() + STEP_MS, step);
+  function step(): void {
+    const turn = nextTurn();
+    if (!turn) cancel = runAt(deadline, action);
+    void turn?.then(() => {
+      if (isCancelled) return;
+      if ((ms -= STEP_MS) > 0) cancel = runAt(performance.now() + STEP_MS, step);
+      else action();
+    });
+  }
+  return () => {
+    isCancelled = true;
+    cancel();
+  };
 }
 
 /** False at the deadline. The work itself continues. */
