@@ -14,6 +14,7 @@ import (
 
 const (
 	silenceMax   = 45 * time.Second // Then the stream counts as lost.
+	wakingTime   = time.Second      // Enough to read what has arrived during a pause.
 	lineBytesMax = 64 << 20
 )
 
@@ -43,24 +44,36 @@ func (s *stream) Read(buffer []byte) (int, error) {
 }
 
 func (s *stream) isFresh() bool {
-	return s != nil && s.life.Err() == nil &&
-		time.Since(s.openedAt)-time.Duration(s.heardAfter.Load()) <= 3*s.heartbeat
+	return s != nil && s.life.Err() == nil && s.silentFor() <= 3*s.heartbeat
+}
+
+func (s *stream) silentFor() time.Duration {
+	return time.Since(s.openedAt) - time.Duration(s.heardAfter.Load())
+}
+
+// cutIfSilent looks again, because after a pause of the process its timer can precede the read.
+func (s *stream) cutIfSilent() {
+	if sleep(s.life, wakingTime) == nil && s.silentFor() >= silenceMax {
+		s.cut()
+	}
 }
 
 // follow reads one stream to its end.
 func (s *session) follow() error {
 	ctx, cut := context.WithCancel(s.http.life)
 	defer cut()
-	silence := time.AfterFunc(s.http.Timeout, cut)
-	defer silence.Stop()
+	opening := time.AfterFunc(s.http.Timeout, cut)
 	s.http.reset()
 	response, err := s.http.open(ctx, call{method: "POST", path: "sessions"})
+	opening.Stop()
 	if err != nil {
 		return err
 	}
 	body := response.Body
 	defer body.Close()
-	opened := &stream{life: ctx, cut: cut, body: body, silence: silence, openedAt: time.Now()}
+	opened := &stream{life: ctx, cut: cut, body: body, openedAt: time.Now()}
+	opened.silence = time.AfterFunc(silenceMax, opened.cutIfSilent)
+	defer opened.silence.Stop()
 	opened.input = bufio.NewReaderSize(opened, 8<<10) // A larger batch is read past it, without a copy.
 	for {
 		line, err := opened.readLine()

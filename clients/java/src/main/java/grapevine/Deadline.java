@@ -7,11 +7,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** Closes a connection when a time is over, because reads of it have no timeout. */
 final class Deadline {
   private static final long TICK_MS = 100; // Shorter than usual timeouts; otherwise arbitrary.
+  // Enough to read what has arrived during a pause.
+  private static final Duration WAKING_TIME = Duration.ofSeconds(1);
   private volatile Thread thread; // Null before the first use.
   private final AtomicReference<Future<?>> tick =
       new AtomicReference<>(CompletableFuture.completedFuture(null));
@@ -50,6 +53,20 @@ final class Deadline {
       throw isLate ? new IOException("timed out", failure) : failure;
     } finally {
       timer.cancel(false);
+    }
+  }
+
+  /** Looks again before it closes: after a pause of the process, the timer can precede the read. */
+  <T> T unlessSilentFor(Duration time, Closeable connection, Io<T> read) throws IOException {
+    var hasEnded = new AtomicBoolean();
+    Runnable closeIfSilent =
+        () -> {
+          if (!hasEnded.get()) close(connection);
+        };
+    try {
+      return within(time, () -> after(WAKING_TIME, closeIfSilent), read);
+    } finally {
+      hasEnded.set(true);
     }
   }
 

@@ -360,7 +360,7 @@ final class Session {
     byte[] piece = new byte[64 << 10];
     var parser = new ItemParser(this::take);
     while (true) {
-      int count = http.deadline.within(SILENCE_MAX, input, () -> input.read(piece));
+      int count = http.deadline.unlessSilentFor(SILENCE_MAX, input, () -> input.read(piece));
       if (count < 0) break;
       boolean wasSilent = !isLive(id);
       heardAtNanos = System.nanoTime();
