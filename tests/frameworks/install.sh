@@ -67,7 +67,7 @@ install_python() {
         'channels==4.0.0 django==4.2.16 daphne==4.0.0 openfeature-sdk==0.8.0 msgpack==1.0.5')
     "${pip[@]}" install --quiet --no-compile "grapevine-client[channels,openfeature] @ $library" \
         "${packages[@]}"
-    cp -r "$HERE"/programs/{*.py,shop} .
+    cp -r "$HERE"/programs/{*.py,shop,restartable} .
     guide_block python 1 >>shop/settings.py
     guide_block python 2 >shop/chat.py
     guide_block python 3 | sed "s/_and_wait(/$(choose _and_wait '')(/" >example.py
