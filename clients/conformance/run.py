@@ -23,9 +23,10 @@ from languages import (
     install,
 )
 from parity import check_parity, versions_of
-from scenario import ERRORS, Driver, drivers_for, play
+from scenario import ERRORS, Driver, drivers_for, is_slow, play
 
 SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
+SLOW_SCENARIOS = {name for name, path in SCENARIOS.items() if is_slow(path)}
 
 
 def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, str]:
@@ -72,6 +73,8 @@ def main() -> int:
         return 0
     languages = install(arguments.languages, lint=not (arguments.only or arguments.no_lint))
     drivers = [Driver(*each) for each in drivers_of(languages).items()]
+    if os.environ.get("GRAPEVINE_CLIENTS") != "all":
+        everything = [each for each in everything if each not in SLOW_SCENARIOS]
     results = {}
     try:
         for name in arguments.only or everything:

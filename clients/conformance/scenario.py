@@ -85,6 +85,10 @@ def drivers_for(path: Path, drivers: list[Driver]) -> list[Driver]:
     return [each for each in drivers if not only or each.language in only[1].split()]
 
 
+def is_slow(path: Path) -> bool:
+    return "# Slow" in path.read_text(encoding="utf-8-sig").splitlines()
+
+
 def play(path: Path, drivers: list[Driver]) -> dict[str, str]:
     """Returns what went wrong, by driver."""
     failures: dict[str, str] = {}

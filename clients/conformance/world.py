@@ -28,6 +28,7 @@ from harness.daemons import Daemon
 from harness.waiting import eventually
 
 _NOBODY = 65534
+_BLOCK_SECONDS = 47  # The payload "block" takes this long: a stream may be silent for 45.
 
 
 def matches(found: Any, expected: Any) -> bool:
@@ -148,6 +149,15 @@ class World(contextlib.ExitStack):
         """What the daemon says about a group of workers."""
         groups = self.http(on, "groups")["groups"]
         return next((each for each in groups if each["name"] == name), None)
+
+    def blocked_job(self, on: str, name: str) -> Any:
+        """The group, when the first attempt of its job "block" has ended."""
+
+        def has_ended() -> bool:
+            return any(self.group(on, name)[count] for count in ("done", "failed"))
+
+        expect(has_ended, True, _BLOCK_SECONDS + WAIT_SECONDS)
+        return self.group(on, name)
 
     def load(self, on: str, prefix: str, count: int) -> None:
         self.http(on, "state", "POST", {"values": {f"{prefix}{at}": "" for at in range(count)}})
@@ -342,6 +352,31 @@ class World(contextlib.ExitStack):
                 world._stop_server(server, world._relays["r"])
             except (Failure, OSError, subprocess.TimeoutExpired) as failure:
                 raise Failure(f"{failure}\n{server.errors()}") from failure
+
+    def readme_worker(self, driver: str) -> None:
+        """One of its jobs fails during the stop, which must still reach the log."""
+        # All workers have the same group, so each gets its own daemon.
+        with World() as world:
+            world.start("a")
+            path = next(BUILT.glob(f"*/worker-{driver}"))
+            worker = Program(path, GRAPEVINE_STATE=f"{world.root}/a", GATE=f"{world.root}/gate")
+            world.callback(worker.kill)
+
+            def expect_group(**counts: int) -> None:
+                expect(lambda: world.group("a", "mailers"), counts)
+
+            expect_group(workers=1)
+            for payload in ("hold", "fail"):
+                world.publish("a", "order.created", payload)
+                expect(worker.read, "begun", 0)
+            for _ in range(2):
+                worker.process.terminate()
+                expect_group(slots=0, running=2)
+            world.write("gate", "")
+            code = 128 + signal.SIGTERM if driver == "java" else 0
+            expect(lambda: worker.process.wait(PATIENCE_SECONDS), code, 0)
+            expect_group(workers=0, done=1, failed=1)
+            expect(lambda: "asked to fail" in worker.errors(), True, 0)
 
     def _call_server(self, driver: str) -> None:
         expect(lambda: self.http("a", "services/web"), {"instances": [{"status": "passing"}]})

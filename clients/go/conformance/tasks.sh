@@ -41,6 +41,27 @@ shop_source() {
         replace 'client.Close()' 'client.Close(); http.Handle("/", shop.Handler(client))'
 }
 
+# The lines of the README, with jobs that wait for a file.
+worker_source() {
+    cat <<GO
+package main
+import ("context"; "errors"; "fmt"; "log"; "os"; "os/signal"; "syscall"; "time")
+import "grapevine.example/grapevine"
+func main() {
+$(readme_block go 4)
+}
+func sendMail(ctx context.Context, payload []byte) error {
+    fmt.Println("begun")
+    for _, err := os.Stat(os.Getenv("GATE")); err != nil; _, err = os.Stat(os.Getenv("GATE")) {
+        time.Sleep(10 * time.Millisecond)
+    }
+    if string(payload) == "fail" { return errors.New("asked to fail") }
+    return ctx.Err()
+}
+$(readme_block go 1 | sed -n '/^func must/,$p')
+GO
+}
+
 # The adapter with this version of Go. It has its own module, because the version in go.mod selects
 # the behaviour of net/http.
 install_other_adapter() (
@@ -72,7 +93,8 @@ task_install() {
     cp -r "$LIBRARY/conformance" driver-go
     cp -r "$LIBRARY/examples/chat" chat
     mv driver-go/adapter adapter-go
-    mkdir server shop caller-go readme-go
+    mkdir server shop caller-go readme-go worker-go
+    worker_source >worker-go/main.go
     shop_source >shop/main.go
     readme_block go 2 >server/main.go
     readme_block go 3 >caller-go/main.go

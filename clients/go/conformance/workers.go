@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sort"
 	"strings"
@@ -36,8 +37,13 @@ func work(l line) (*gv.Worker, error) {
 		payload := describe(job.Payload)
 		notes.begin(fmt.Sprint(payload, " ", job.Attempt))
 		defer notes.end()
-		if job.Attempt == 1 && payload == "fail" {
-			return errors.New("asked to fail")
+		if job.Attempt == 1 && strings.HasPrefix(payload, "fail") {
+			return errors.New("asked to " + payload)
+		}
+		if job.Attempt == 1 && payload == "block" {
+			// A goroutine cannot block the others, but a frozen container does.
+			pause := "kill -STOP $PPID; sleep 47; kill -CONT $PPID; sleep 1"
+			return exec.Command("sh", "-c", pause).Run()
 		}
 		for job.Attempt == 1 && strings.HasPrefix(payload, "hold") {
 			if _, err := os.Stat(filepath.Join(l.Gates, payload)); err == nil {

@@ -172,6 +172,10 @@ public final class Driver {
     if (number("timeout_ms") != 0) options.timeout(duration("timeout_ms"));
     JobNotes notes = jobNotes();
     Path gates = Path.of(line.text("gates"));
+    if (line.text("returns").equals("future")) {
+      return client.workAsync(
+          line.text("topic"), line.text("group"), job -> notes.start(job, gates), options);
+    }
     return client.work(
         line.text("topic"), line.text("group"), job -> notes.run(job, gates), options);
   }

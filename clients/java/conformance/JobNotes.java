@@ -6,6 +6,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 
 /** Runs and notes the jobs that the driver gets in one group. */
 final class JobNotes {
@@ -13,7 +16,7 @@ final class JobNotes {
   private int running;
   private int peak;
 
-  void run(Job job, Path gates) throws InterruptedException {
+  void run(Job job, Path gates) throws Exception {
     String payload = new String(job.payload(), ISO_8859_1);
     synchronized (this) {
       begun.add(payload + " " + job.attempt());
@@ -21,13 +24,29 @@ final class JobNotes {
     }
     try {
       if (job.attempt() > 1) return;
-      if (payload.equals("fail")) throw new IllegalStateException("asked to fail");
+      if (payload.startsWith("fail")) throw new IllegalStateException("asked to " + payload);
+      if (payload.equals("block")) {
+        // A long pause of the garbage collector also stops all threads.
+        String pause = "kill -STOP $PPID; sleep 47; kill -CONT $PPID; sleep 1";
+        new ProcessBuilder("sh", "-c", pause).start().waitFor();
+      }
       while (payload.startsWith("hold") && !Files.exists(gates.resolve(payload))) Thread.sleep(10);
     } finally {
       synchronized (this) {
         running--;
       }
     }
+  }
+
+  Future<?> start(Job job, Path gates) {
+    var future =
+        new FutureTask<Void>(
+            () -> {
+              run(job, gates);
+              return null;
+            });
+    new Thread(future).start();
+    return CompletableFuture.completedFuture(future);
   }
 
   synchronized Map<String, Object> report() {

@@ -28,6 +28,24 @@ shop() {
         replace 'exchange.getResponseBody().write("hello".getBytes());' 'orders.handle(exchange);'
 }
 
+# The lines of the README, with jobs that wait for a file.
+worker() {
+    cat <<JAVA
+import grapevine.*;
+public class Mailer {
+  public static void main(String[] arguments) {
+    $(readme_block java 5)
+  }
+  static void sendMail(String text) throws InterruptedException {
+    System.getLogger("shop").log(System.Logger.Level.INFO, text); // The logger adds its hook.
+    System.out.println("begun");
+    while (!new java.io.File(System.getenv("GATE")).exists()) Thread.sleep(10);
+    if (text.equals("fail")) throw new IllegalStateException("asked to fail");
+  }
+}
+JAVA
+}
+
 install_newest_adapter() {
     local version=25.0.2
     local jdk=$TOOLS/openjdk-$version
@@ -71,6 +89,7 @@ task_install() {
     readme_block java 3 >conformance/Caller.java
     readme_block java 1 >conformance/Hello.java
     shop >conformance/Shop.java
+    worker >conformance/Mailer.java
     maven --file conformance "$PLUGINS:maven-compiler-plugin:3.13.0:compile"
     cp -r conformance/target/classes "$OUT"
     # Under this name, a jar that does not name its module would be the module "library".
@@ -80,6 +99,7 @@ task_install() {
         -cp "$OUT/classes" Hello
     program server-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Server
     program shop-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Shop
+    program worker-java java "$QUICK" -cp "$OUT/*:$OUT/classes" Mailer
     program caller-java java "$QUICK" -cp "$OUT/library.jar:$OUT/classes" Caller
     program adapter-java java -cp "$OUT/*:$OUT/classes" AdapterDriver
     program own-test java "$QUICK" -cp "$OUT/*:$OUT/classes" LibraryTest

@@ -2,7 +2,9 @@
 
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
+import ctypes
 import inspect
 import json
 import os
@@ -90,15 +92,17 @@ class Jobs:
             self.running += 1
             self.peak = max(self.peak, self.running)
         try:
-            if job.attempt == 1 and job.text == "fail":
-                raise RuntimeError("asked to fail")
+            if job.attempt == 1 and job.text.startswith("fail"):
+                raise RuntimeError(f"asked to {job.text}")
+            if job.attempt == 1 and job.text == "block":
+                ctypes.PyDLL(None).sleep(47)  # This keeps the interpreter's lock.
             holds = job.attempt == 1 and job.text.startswith("hold")
             yield lambda: holds and not os.path.exists(f"{gates}/{job.text}")
         finally:
             with self.lock:
                 self.running -= 1
 
-    def function(self, gates: str) -> object:
+    def function(self, gates: str, returns: str) -> object:
         def work(job: grapevine.Job) -> None:
             with self.noting(job, gates) as is_held:
                 while is_held():
@@ -109,6 +113,18 @@ class Jobs:
                 while is_held():
                     await asyncio.sleep(0.01)
 
+        def begin(job: grapevine.Job) -> object:
+            if returns == "generator":
+                return (each for each in map(work, [job]))
+            if IS_ASYNC:
+                return asyncio.create_task(work_later(job))
+            return concurrent.futures.ThreadPoolExecutor().submit(work, job)
+
+        async def begin_later(job: grapevine.Job) -> object:
+            return begin(job)
+
+        if returns:
+            return begin_later if IS_ASYNC else begin
         return work_later if IS_ASYNC else work
 
 
@@ -267,7 +283,8 @@ class Driver:
                 topics = [given.pop("topics")] if "topics" in given else []
                 self.parts[name] = await done(getattr(self.client, do)(*topics, **given))
             case "work":
-                function = self.jobs[given["group"]].function(given.pop("gates", ""))
+                jobs = self.jobs[given["group"]]
+                function = jobs.function(given.pop("gates", ""), given.pop("returns", ""))
                 self.parts[name] = await done(self.client.work(function=function, **given))
             case "send":
                 await done(part.publish(**given))

@@ -47,6 +47,16 @@ async def buy(request: fastapi.Request) -> fastapi.Response:
 @app.get("/")' >"$OUT/fastapi_shop.py"
 }
 
+# write_worker NAME BLOCK SLEEP: that worker of the README, with jobs that wait for a file.
+write_worker() {
+    readme_block python "$2" | replace 'import grapevine' 'import os, time, grapevine' |
+        replace 'print("mail for order", job.text)' 'os.write(1, b"begun\n")
+    while not os.path.exists(os.environ["GATE"]):
+        '"$3"'(0.01)
+    assert job.text != "fail", "asked to fail"' >"$OUT/worker_$1.py"
+    program "worker-$1" python3 "$OUT/worker_$1.py"
+}
+
 # The oldest versions that pyproject.toml allows. The tests of the adapters' options run there too.
 install_oldest() {
     fetch requirements-oldest.txt "$TOOLS/oldest"
@@ -97,6 +107,8 @@ task_install() {
     local python=(env "PYTHONPATH=$OUT:$TOOLS" HOST=127.0.0.1 PORT=0 python3)
     local gunicorn=("${python[@]}" -m gunicorn --preload --workers 2 --bind 127.0.0.1:0 app:app)
     write_shops
+    write_worker python 8 time.sleep
+    write_worker asyncio 9 'await asyncio.sleep'
     program shop-python env -C "$OUT/gunicorn_shop" "${gunicorn[@]}"
     program shop-asyncio "${python[@]}" "$OUT/fastapi_shop.py"
     program server-python env -C "$OUT/gunicorn_app" "${gunicorn[@]}"

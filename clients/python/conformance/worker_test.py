@@ -1,8 +1,11 @@
 """Workers with wrong functions, in forks, and at the exit. library_test.py runs these tests."""
 
 import asyncio
+import concurrent.futures
 import functools
+import multiprocessing.pool
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -10,13 +13,15 @@ import textwrap
 import threading
 import time
 import unittest
-from collections.abc import AsyncIterator, Iterator
+import unittest.mock
+from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
 
 import grapevine
 import grapevine.aio
 import grapevine.testing
+from grapevine import _failure_log
 
 DEADLINE_SECONDS = 60
 
@@ -40,6 +45,18 @@ async def async_generator(job: grapevine.Job) -> AsyncIterator[None]:
 class Awaited:
     async def __call__(self, job: grapevine.Job) -> None:
         pass
+
+
+class Model:
+    """An object of some ORMs gives itself when it is awaited."""
+
+    def __await__(self) -> Generator[None, None, "Model"]:
+        yield
+        return self
+
+
+def fail(*_: object) -> None:
+    raise OSError("asked to fail")
 
 
 class WorkerTest(unittest.TestCase):
@@ -111,6 +128,133 @@ class WorkerTest(unittest.TestCase):
             self.expect(failed=2, done=0)
         self.assertIn("which nothing runs", "".join(logs.output))
         self.assertIn("sys.exit()", "".join(logs.output))
+
+    def begun_failures(self) -> dict[str, Callable[[], object]]:
+        """Ways to return work that fails later, by their payloads, which this publishes."""
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        old_pool = self.enterContext(multiprocessing.pool.ThreadPool(1))
+        ways: dict[str, Callable[[], object]] = {
+            "list": lambda: [1, pool.submit(fail), pool.submit(int)],
+            "nested": lambda: pool.submit(lambda: pool.submit(fail)),
+            "map": lambda: pool.map(fail, [1]),
+            "apply_async": lambda: old_pool.apply_async(fail),
+        }
+        for payload in ways:
+            self.client.publish(self.name, payload)
+        return ways
+
+    def test_returned_work_that_has_begun_is_waited_for(self) -> None:
+        ways = self.begun_failures()
+
+        def work(job: grapevine.Job) -> object:
+            return ways.pop(job.text, lambda: ["a plain result"])()
+
+        with self.assertLogs("grapevine") as logs, self.client.work(self.name, self.name, work):
+            self.expect(failed=4)
+        self.assertNotIn("nothing runs", "".join(logs.output))
+
+    def test_a_task_waits_for_returned_work(self) -> None:
+        async def fail_later() -> None:
+            fail()
+
+        ways = self.begun_failures() | {"": fail_later}
+
+        async def work(job: grapevine.Job) -> object:
+            return ways.pop(job.text, Model)()
+
+        async def main() -> None:
+            async with grapevine.aio.Client(state=self.group.states[0]) as client:
+                await client.work(self.name, self.name, work)
+                await asyncio.to_thread(self.expect, failed=5, done=5)
+
+        with self.assertLogs("grapevine") as logs:
+            asyncio.run(main())
+        self.assertNotIn("nothing runs", "".join(logs.output))
+
+    def test_errors_beyond_the_limit_are_new_again(self) -> None:
+        failures, job = _failure_log.FailureLog(self.name), unittest.mock.Mock(attempt=1)
+        # The stack that all share is one of the entries.
+        numbers = [*range(_failure_log._KNOWN_MAX - 1), 0]
+        with self.assertLogs("grapevine") as logs:
+            for number in numbers:
+                failures.add(job, KeyError(number))
+        self.assertEqual(len(logs.records), len(numbers))
+        self.assertEqual(sum(bool(each.exc_info) for each in logs.records), 2)
+
+    def test_dict_config_does_not_silence_a_failed_job(self) -> None:
+        program = self.start_program(
+            """
+            import logging.config, sys, grapevine
+            logging.config.dictConfig({"version": 1})
+            grapevine.Client().run_worker(sys.argv[1], sys.argv[1], lambda _: 1 / 0)
+            """
+        )
+        self.expect(failed=1)
+        program.terminate()
+        self.assertIn(b"ZeroDivisionError", program.communicate(timeout=DEADLINE_SECONDS)[1])
+
+    def test_a_signal_ends_a_forked_child_and_not_its_worker(self) -> None:
+        source = """
+            import asyncio, multiprocessing, signal, sys, warnings, grapevine.aio
+            warnings.simplefilter("ignore", DeprecationWarning)
+            def work(job):
+                for _ in range(10):
+                    child = multiprocessing.get_context("fork").Process(target=signal.pause)
+                    child.start()
+                    child.terminate()
+                    child.join()
+                    assert child.exitcode == -signal.SIGTERM
+            async def work_later(job):
+                work(job)
+            name = sys.argv[1]
+            """
+        blocking = "grapevine.Client().run_worker(name, name, work)"
+        tasks = "asyncio.run(grapevine.aio.Client().run_worker(name, name, work_later))"
+        for done, line in ((2, blocking), (3, tasks)):
+            program = self.start_program(source + line)
+            self.client.publish(self.name)
+            self.expect(done=done, failed=0, slots=1)
+            program.terminate()
+            self.finish(program)
+
+    def test_only_a_second_ctrl_c_ends_the_wait_for_jobs(self) -> None:
+        program = self.start_program(
+            """
+            import signal, sys, threading, grapevine
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            def work(job):
+                print(file=sys.stderr, flush=True)
+                threading.Event().wait()
+            grapevine.Client().run_worker(sys.argv[1], sys.argv[1], work)
+            """
+        )
+        assert program.stderr and program.stderr.readline()
+        program.send_signal(signal.SIGINT)
+        self.expect(slots=0, running=1)
+        program.send_signal(signal.SIGINT)
+        self.assertEqual(program.wait(DEADLINE_SECONDS), -signal.SIGINT)
+
+    def test_run_worker_stops_without_a_daemon(self) -> None:
+        program = self.start_program(
+            """
+            import os, grapevine
+            client = grapevine.Client(state=os.environ["GRAPEVINE_STATE"] + "/absent")
+            client.run_worker("a", "a", print)
+            """
+        )
+        assert program.stderr and program.stderr.readline()
+        program.terminate()
+        self.assertEqual(program.wait(DEADLINE_SECONDS), 0)
+
+    def test_run_worker_raises_a_refusal_and_restores_the_handlers(self) -> None:
+        before = signal.getsignal(signal.SIGTERM), signal.getsignal(signal.SIGINT)
+        self.assertRaises(grapevine.Refused, self.group.client().run_worker, "a", "a b", plain)
+        self.assertRaises(TypeError, self.group.client().run_worker, "a", "a", coroutine)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            elsewhere = pool.submit(self.client.run_worker, "a", "a", plain)
+            self.assertRaisesRegex(RuntimeError, "main thread", elsewhere.result)
+        after = signal.getsignal(signal.SIGTERM), signal.getsignal(signal.SIGINT)
+        self.assertEqual(before, after)
 
     def test_a_late_refusal_ends_the_wait(self) -> None:
         state = Path(self.enterContext(tempfile.TemporaryDirectory()), "state")

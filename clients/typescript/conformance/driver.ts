@@ -19,7 +19,7 @@ type GivenCheck = gv.Check &
   Record<"interval_ms" | "timeout_ms" | "ttl_ms" | "remove_after_ms", number>;
 type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
   Record<"do" | "part" | "token_file" | "topic" | "payload" | "key" | "value" | "prefix", string> &
-  Record<"member" | "output" | "method" | "path" | "how" | "group" | "gates", string> &
+  Record<"member" | "output" | "method" | "path" | "how" | "group" | "gates" | "returns", string> &
   Record<
     "timeout_ms" | "ttl_ms" | "size" | "index" | "first" | "last" | "count" | "amount",
     number
@@ -125,11 +125,23 @@ async function doJob(l: Line, { payload, text, attempt }: gv.Job): Promise<void>
   noted.peak = Math.max(noted.peak, ++noted.running);
   try {
     if (attempt > 1) return;
-    if (text === "fail") throw new Error("asked to fail");
+    if (text.startsWith("fail")) throw new Error(`asked to ${text}`);
+    if (text === "block") {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 47_000);
+      await sleep(10); // The overdue timers run before the job ends.
+    }
     while (text.startsWith("hold") && !existsSync(`${l.gates}/${text}`)) await sleep(10);
   } finally {
     noted.running--;
   }
+}
+
+function beginJob(l: Line, job: gv.Job): unknown {
+  function* lazily() {
+    yield doJob(l, job);
+  }
+  if (l.returns === "generator") return lazily();
+  return l.returns === "future" ? [doJob(l, job)] : doJob(l, job);
 }
 
 function end(how: string): void {
@@ -205,7 +217,7 @@ const commands: Record<string, (l: Line) => unknown> = {
   serve: async (l) => keep(l, await client.serve(l.name, echo)),
   async work(l) {
     const options = { concurrency: l.concurrency, timeoutMs: l.timeout_ms };
-    keep(l, await client.work(l.topic, l.group, (job) => doJob(l, job), options));
+    keep(l, await client.work(l.topic, l.group, (job) => beginJob(l, job), options));
   },
   declare: (l) => client.declare(l.topic, l.group, { fromNow: l.from_now }),
   jobs: (l) => ({ ...jobsOf(l), begun: jobsOf(l).begun.sort() }),

@@ -79,6 +79,11 @@ shop_source() {
         replace 'new Client();' 'new Client(); app.post("/", orders(client));'
 }
 
+worker_source() {
+    echo 'import { holdJob } from "./held_job.js";'
+    readme_block ts 5 | replace 'async (job) => console.log(' 'async (job) => holdJob(job, '
+}
+
 compile_examples() {
     shop_source >shop.ts
     readme_block ts 2 >server.ts
@@ -86,7 +91,8 @@ compile_examples() {
     readme_block ts 1 >hello.ts
     readme_block ts 4 >closing.ts
     readme_block ts 5 >worker.ts
-    cp "$LIBRARY"/conformance/{*_test,shop_handler}.ts .
+    worker_source >held_worker.ts
+    cp "$LIBRARY"/conformance/{*_test,shop_handler,held_job}.ts .
     # A CommonJS file gets the same class from `require` and from `import()`.
     echo 'import type { Client } from "grapevine-client";
         export const connect = async (): Promise<Client> =>
@@ -110,6 +116,7 @@ task_install() {
     program readme-typescript node "$OUT/hello.js"
     program server-typescript env HOST=127.0.0.1 PORT=0 node "$OUT/server.js"
     program shop-node env HOST=127.0.0.1 PORT=0 node "$OUT/shop.js"
+    program worker-typescript node "$OUT/held_worker.js"
     program caller-typescript node "$OUT/caller.js"
     program adapter-fetch node "$OUT/adapter.js"
     program own-test node "$OUT/library_test.js"

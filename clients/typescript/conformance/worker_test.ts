@@ -1,7 +1,8 @@
 // Workers with wrong arguments, and closes that the scenarios cannot ask of every language.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "grapevine-client";
+import { promisify } from "node:util";
+import { Client, type Job } from "grapevine-client";
 import { Group } from "grapevine-client/testing";
 
 const group = await Group.start(1);
@@ -29,6 +30,19 @@ async function wrongArgumentsAreRefused(): Promise<void> {
   const wrong = [4, { slots: 4 }, { concurrency: 0 }, { concurrency: 2, timeout: 5 }, () => {}];
   for (const options of wrong)
     await assert.rejects(observer.work("t", "wrong", String, options as never), TypeError);
+}
+
+async function onlyASecondParameterThatIsACallbackIsRefused(): Promise<void> {
+  type Done = (error?: Error) => void;
+  const passing = (_: Job, done: Done) => setTimeout(done);
+  const calling = ({ id, text }: Job, end: Done) => end(new Error(id + text));
+  const mixed = async (_: Job, cb: Done) => setTimeout(cb, await sleep(0));
+  for (const work of [passing, calling, mixed, passing.bind(null)])
+    await assert.rejects(observer.work("t", "wrong", work as never), /no callback/);
+  const optional = (job: Job, sender?: string) => console.log(job.id, sender);
+  const awaiting = async (job: Job, token?: string) => optional(job, await sleep(0, token));
+  for (const work of [optional, awaiting, awaiting.bind(null), promisify(passing)])
+    await (await observer.work("t", "right", work)).close();
 }
 
 async function aJobCanCloseItsClientAndStillUseIt(): Promise<void> {
@@ -61,6 +75,7 @@ async function aLongCloseIsLoggedAndAnAbortedOneGoesOn(): Promise<void> {
 
 try {
   await wrongArgumentsAreRefused();
+  await onlyASecondParameterThatIsACallbackIsRefused();
   await aJobCanCloseItsClientAndStillUseIt();
   await aLongCloseIsLoggedAndAnAbortedOneGoesOn();
 } finally {
