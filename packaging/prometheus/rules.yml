@@ -126,7 +126,7 @@ groups:
             label_replace(overlay_id:grapevine_alert:open{alert="group_at_risk"}, "group", "$1", "id", "group_at_risk:(.*)"))
         labels: {severity: critical}
         annotations:
-          summary: "The group {{ $labels.group }} has no worker, has a large backlog, or drops jobs"
+          summary: "The group {{ $labels.group }} has no worker, fails its jobs, has a large backlog, or drops jobs"
           description: "Start or repair its workers. `grapevine groups` shows them and the waiting jobs."
 
       - alert: GrapevineMemberDead

@@ -81,6 +81,8 @@ public:
     virtual void on_closed(std::function<void()> gone) = 0;
     /// The server has disconnected the peer, because it accepted no data.
     [[nodiscard]] virtual bool has_timed_out() const { return false; }
+    /// The server does not do that while `is_busy` returns true.
+    virtual void excuse_reader_while(const std::function<bool()>& /*is_busy*/) {}
 };
 
 /// An open WebSocket. The server handles pings, fragments and the check for UTF-8, and refuses

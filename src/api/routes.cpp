@@ -121,6 +121,7 @@ std::span<const Route> routes() {
         add("status", status_routes());
         add("sessions", session_routes());
         add("groups", group_routes());
+        add("groups", job_routes());
         add("answers", answer_routes());
         add("queries", query_routes());
         add("keys", keys_routes());

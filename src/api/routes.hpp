@@ -166,6 +166,7 @@ Routes reader_routes();
 Routes status_routes();
 Routes session_routes();
 Routes group_routes();
+Routes job_routes();
 Routes answer_routes();
 Routes query_routes();
 Routes keys_routes();

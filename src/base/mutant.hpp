@@ -91,6 +91,7 @@ enum class Mutant : std::uint8_t {
     accept_without_standby,   ///< Groups: an ephemeral publisher waits for no other disk.
     free_unstored_job,        ///< Groups: full memory frees jobs that wait for the disk.
     stop_without_state,       ///< Groups: a clean stop does not store which jobs are finished.
+    never_wake_parked,        ///< Groups: a success does not end the rest of parked jobs.
     ignore_finished_streams,  ///< Groups: a returning host does not ask the shared map.
     old_reforward,            ///< Old protocol: pass messages of one daemon on to the others.
     old_ask_for_events,       ///< Old protocol: subscribe to member events at other daemons.

@@ -75,11 +75,14 @@ constexpr ConditionRule kConditionRules[] = {
      "this host cannot store or read the jobs of a group, or is ephemeral and has no second host "
      "for them, or the topics are in `subscriber_topics`",
      "repair the disk, start a lasting host, or remove the topics from the setting"},
-    {ConditionKind::group_job_failing, "group_job_failing", Severity::warning,
-     ConditionScope::overlay, "a job has failed 20 times",
-     "read the log of a worker; let it return normally to give the job up"},
+    {ConditionKind::group_job_failing, "group_job_failing", Severity::error,
+     ConditionScope::overlay,
+     "five jobs of a group have failed and none has succeeded for two minutes, or no more jobs can "
+     "be parked; a warning if jobs are parked, or after one minute",
+     "repair the cause that `grapevine jobs` shows, or delete the jobs"},
     {ConditionKind::group_job_slow, "group_job_slow", Severity::warning, ConditionScope::overlay,
-     "a worker on this host has had a job for an hour", "restart the worker, or give it a timeout"},
+     "a worker on this host has had a job for an hour, or for 30 seconds after its timeout",
+     "restart the worker, or give it a timeout"},
     {ConditionKind::group_without_workers, "group_without_workers", Severity::error,
      ConditionScope::overlay, "jobs wait, and their group has had no worker for two minutes",
      "start a worker, or run `grapevine retire --group`"},

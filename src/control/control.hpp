@@ -190,6 +190,8 @@ Outcome<On*> part_of(Overlay& overlay) {
         if (overlay.native()) found = &overlay.native()->queries();
     } else if constexpr (std::is_same_v<On, OverlayGroups>) {
         if (overlay.native()) found = &overlay.native()->groups();
+    } else if constexpr (std::is_same_v<On, OverlayJobs>) {
+        if (overlay.native()) found = &overlay.native()->jobs();
     } else {
         if (overlay.native()) found = &overlay.native()->admin();
     }

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/error.hpp"
@@ -41,6 +43,53 @@ using JobTaker = std::function<void(Outcome<std::vector<Job>>)>;
 struct JobAnswers {
     std::vector<EventId> done;
     std::vector<EventId> failed;
+    std::vector<std::string> errors{};  ///< In the order of `failed`; it may be shorter.
+};
+
+/// In the order of a list.
+enum class JobState : std::uint8_t { parked, running, waiting };
+inline constexpr std::array<std::string_view, 3> kJobStateNames = {"parked", "running", "waiting"};
+
+[[nodiscard]] constexpr std::string_view to_string(JobState state) {
+    return kJobStateNames.at(static_cast<std::size_t>(state));
+}
+
+struct JobFilter {
+    std::optional<JobState> state{};
+    std::string text{};  ///< The payload or the last error contains it.
+    std::size_t limit = 0;
+};
+
+struct JobView {
+    struct Failure {
+        std::string error;
+        std::string host;
+        std::int64_t age_ms = 0;
+    };
+    EventId id;
+    JobState state = JobState::waiting;
+    std::uint32_t attempts = 0;
+    std::string host{};  ///< Where it runs.
+    std::optional<Failure> failure{};
+    // These need a copy of the job on this host.
+    std::optional<std::int64_t> age_ms{};
+    std::string topic{};
+    std::string payload{};  ///< In a list, only its start.
+    std::uint64_t payload_bytes = 0;
+};
+
+struct JobList {
+    std::vector<JobView> jobs{};
+    std::uint64_t matching = 0;  ///< Also those beyond the limit.
+    std::uint64_t lacking =
+        0;  ///< Unfinished jobs whose payload this host does not have in memory.
+};
+
+/// The jobs that a person retries or deletes.
+struct JobSelection {
+    std::vector<EventId> ids{};
+    bool is_all_parked = false;
+    std::optional<std::uint64_t> count_max{};  ///< More jobs are refused.
 };
 
 /// See protocol::Group::Departure.
@@ -62,6 +111,8 @@ struct GroupView {
     std::vector<std::string> absent_hosts{};
     std::uint64_t waiting = 0;
     std::uint64_t running = 0;
+    std::uint64_t parked = 0;   ///< A part of `waiting`.
+    std::uint64_t overdue = 0;  ///< Slots on this host.
     std::optional<std::int64_t> oldest_age_ms{};
     std::uint64_t failing = 0;
     std::uint64_t failures_max = 0;
@@ -92,6 +143,22 @@ public:
     /// were.
     virtual Outcome<std::vector<GroupView>> retire_groups(
         const std::string& name, const std::optional<std::string>& topic) = 0;
+};
+
+/// The single jobs of a native overlay. Called on its thread. A name stands for all its groups.
+class OverlayJobs {
+public:
+    virtual ~OverlayJobs() = default;
+
+    [[nodiscard]] virtual Outcome<std::vector<std::string>> patterns_of(
+        const std::string& name) const = 0;
+    virtual Outcome<JobList> list_jobs(const std::string& name, const JobFilter& filter) = 0;
+    virtual Outcome<JobView> show_job(const std::string& name, const EventId& id) = 0;
+    /// These two return how many jobs they have changed. A refusal changes none.
+    virtual Outcome<std::uint64_t> retry_jobs(const std::string& name,
+                                              const JobSelection& jobs) = 0;
+    virtual Outcome<std::uint64_t> delete_jobs(const std::string& name,
+                                               const JobSelection& jobs) = 0;
 };
 
 }  // namespace grapevine::control

@@ -165,6 +165,7 @@ public:
     [[nodiscard]] virtual OverlayQueries& queries() = 0;
     [[nodiscard]] virtual OverlayAdmin& admin() = 0;
     [[nodiscard]] virtual OverlayGroups& groups() = 0;
+    [[nodiscard]] virtual OverlayJobs& jobs() = 0;
 
     // -- Records of members --
     [[nodiscard]] virtual Outcome<RecordView> record(const std::string& member) const = 0;

@@ -57,6 +57,9 @@ class Stream final : public Adapted<api::StreamSink, runtime::HttpStream> {
 public:
     using Adapted::Adapted;
     bool write(std::string_view chunk) override { return stream().write(chunk); }
+    void excuse_reader_while(const std::function<bool()>& is_busy) override {
+        stream().excuse_reader_while(is_busy);
+    }
     void close() override {
         stream().close();
         report_end();

@@ -1,20 +1,22 @@
 #include "overlay/group_reports.hpp"
 
 #include <algorithm>
+#include <array>
 #include <fmt/core.h>
 #include <tuple>
 #include <utility>
 
+#include "base/text/shorten.hpp"
 #include "control/clients.hpp"
 #include "control/members.hpp"
 #include "overlay/admission/entries.hpp"
+#include "overlay/job_views.hpp"
 
 namespace grapevine::overlay {
 namespace {
 
 std::string job_id_text(const protocol::EventKey& job) {
-    return control::format_event_id(
-        {control::id_text(job.stream.publisher), job.stream.epoch.value(), job.sequence.value()});
+    return control::format_event_id(job_id_of(job));
 }
 
 /// `unmet_hosts` count as absent from every group, because only their records say otherwise.
@@ -27,6 +29,8 @@ control::GroupView view_of(const protocol::Node& node, Instant now, wire::GroupI
                             .absent_hosts = unmet_hosts,
                             .waiting = status.waiting,
                             .running = status.running,
+                            .parked = status.parked,
+                            .overdue = group.workers().overdue().size(),
                             .failing = status.failing,
                             .failures_max = status.failures_max,
                             .bytes = status.bytes,
@@ -60,6 +64,19 @@ control::GroupView view_of(const protocol::Node& node, Instant now, wire::GroupI
     }
     std::ranges::sort(view.absent_hosts);
     return view;
+}
+
+/// The text continues "group 'NAME'".
+std::optional<std::string> find_slow_job(Instant now, const protocol::Workers& workers) {
+    for (const auto& [job, copy] : workers.overdue()) {
+        if (now >= copy.since + GroupWatch::kOverdueTime)
+            return "has a job that still takes a slot after its timeout: " + job_id_text(job);
+    }
+    for (const auto& [job, lease] : workers.leases()) {
+        if (now >= lease.since + GroupWatch::kSlowJobTime)
+            return "has a job that has run for over an hour: " + job_id_text(job);
+    }
+    return std::nullopt;
 }
 
 /// The message continues "group 'NAME'".
@@ -103,11 +120,49 @@ std::vector<control::GroupView> group_views(const protocol::Node& node, Instant 
     return views;
 }
 
+std::optional<GroupWatch::Failing> GroupWatch::find_failing(Instant now,
+                                                            const protocol::Group& group,
+                                                            const protocol::Group::Status& status,
+                                                            const Failing* earlier) {
+    using enum Failing::Extent;
+    const protocol::FailureStreak& streak = group.streak();
+    const bool is_failing = streak.length(now) >= kFailingWarningTime;
+    if (!is_failing && status.failures_max < protocol::kParkingFailures) return std::nullopt;
+    const bool do_all_fail = is_failing && streak.jobs() >= kFailingJobsOfPage;
+    const Failing::Extent extent = status.is_parking_full ? parking_full
+                                   : do_all_fail          ? all_jobs
+                                                          : some_jobs;
+    const wire::JobFailure* latest = nullptr;
+    for (const wire::StreamId& id : group.streams().open_ids()) {
+        const protocol::GroupStream& stream = group.streams().at(id);
+        if (!group.failures().follows(now, stream)) continue;
+        if (earlier != nullptr && earlier->extent == extent && earlier->example.stream == id &&
+            stream.state.row(earlier->example.sequence) != nullptr)
+            return *earlier;
+        for (const auto& [sequence, failure] : stream.failures.all()) {
+            if (!is_failing && failure.failures < protocol::kParkingFailures) continue;
+            if (latest == nullptr || failure.failed_at > latest->failed_at) latest = &failure;
+        }
+    }
+    return latest != nullptr ? std::optional(Failing{extent, *latest}) : std::nullopt;
+}
+
+std::string GroupWatch::text_of(const Failing& failing) {
+    constexpr std::size_t kErrorBytes = 120;
+    constexpr std::array kWhat = {"has a job that keeps failing", "fails all its jobs",
+                                  "can park no more jobs, so later ones wait"};
+    std::string error = failing.example.error;
+    shorten(error, kErrorBytes);
+    return fmt::format("{}: {}", kWhat.at(static_cast<std::size_t>(failing.extent)),
+                       error.empty() ? "its worker names no error" : error);
+}
+
 void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
                                 std::vector<control::Condition>& present) {
     using enum control::ConditionKind;
     const protocol::Groups& groups = overlay.node().groups();
     const std::set<wire::GroupId> had_backlog = std::exchange(with_backlog_, {});
+    const std::map<wire::GroupId, Failing> had_failing = std::exchange(failing_, {});
     for (const auto& [id, each] : groups.all()) {
         const protocol::GroupTerms& group = each->terms();
         const protocol::BacklogLimit& limit = each->limit();
@@ -119,7 +174,8 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
                 present.back().severity = control::Severity::warning;
         };
         const std::string retire = "grapevine retire --group " + group.name;
-        if (status.waiting > 0 && now >= each->hosts().had_workers_at() + kWorkersAwayMax) {
+        if (status.waiting > status.parked &&
+            now >= each->hosts().had_workers_at() + kWorkersAwayMax) {
             add(group_without_workers, "has waiting jobs, and no worker",
                 "start a worker, or discard its jobs with: " + retire);
         }
@@ -138,18 +194,18 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
             add(group_dropping, "is full and has no worker, so it takes no more jobs",
                 "start a worker, or discard its jobs with: " + retire);
         }
-        if (status.failures_max >= kFailuresOfWarning) {
-            add(group_job_failing,
-                fmt::format("has a job that keeps failing: {}", job_id_text(status.most_failed)),
-                "read the log of a worker; to give the job up, let the worker return normally");
+        if (auto failing = find_failing(now, *each, status, find_value(had_failing, id))) {
+            add(group_job_failing, text_of(*failing),
+                fmt::format("repair the cause, or delete the jobs; see: grapevine jobs {}",
+                            group.name));
+            const bool pages = failing->extent == Failing::Extent::parking_full ||
+                               (failing->extent == Failing::Extent::all_jobs &&
+                                each->streak().length(now) >= kFailingPageTime);
+            if (!pages) present.back().severity = control::Severity::warning;
+            failing_.emplace(id, *std::move(failing));
         }
-        for (const auto& [job, lease] : each->workers().leases()) {
-            if (now < lease.since + kSlowJobTime) continue;
-            add(group_job_slow,
-                fmt::format("has a job that has run for over an hour: {}", job_id_text(job)),
-                "if the worker hangs, restart it, and give it a timeout");
-            break;
-        }
+        if (const auto slow = find_slow_job(now, each->workers()))
+            add(group_job_slow, *slow, "if the worker hangs, restart it, and give it a timeout");
         if (auto impairment = find_impairment(overlay, now, *each, status))
             add(group_impaired, impairment->message, std::move(impairment->cure));
     }

@@ -45,7 +45,8 @@ int rank_of(const wire::Section& section) {
             []<OneOf<wire::Question, wire::AnswerPart, wire::StateHello, wire::AggregateStep> T>(
                 const T&) { return 4; },
             []<OneOf<wire::StateRanges, wire::StateWant, wire::StateCells, wire::JobNote,
-                     wire::JobRequest, wire::JobPart, wire::JobBacklog, wire::JobStored>
+                     wire::JobRequest, wire::JobPart, wire::JobBacklog, wire::JobStored,
+                     wire::JobFailure, wire::JobFailureRequest, wire::JobOverdue>
                    T>(const T&) { return 5; },
         },
         section);
@@ -442,7 +443,7 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
                 const T& part) { state_.handle(moment(now), from, part); },
             [&](const wire::NoticeDigest& digest) { sync_.handle_notices(from, digest); },
             [&]<OneOf<wire::JobNote, wire::JobRequest, wire::JobPart, wire::JobBacklog,
-                      wire::JobStored>
+                      wire::JobStored, wire::JobFailure, wire::JobFailureRequest, wire::JobOverdue>
                     T>(const T& message) { groups_.handle(now, from, message); },
             [&](const wire::AggregateStep& step) { aggregates_.handle(now, from, step); },
             [&]<OneOf<wire::EventFragment, wire::EventFrontier, wire::EventRequest, wire::EventLink,

@@ -587,18 +587,21 @@ void absorb_port_troubles(const Overview& overview, std::vector<ProblemView>& pr
 /// of them as an error. Hosts can differ on whether the group's first hour is over.
 void merge_group_risks(const Overview& overview, std::vector<ProblemView>& problems) {
     using enum control::ConditionKind;
-    constexpr std::array kCauseFirst = {group_without_workers, group_dropping, group_backlog};
-    std::set<std::string> groups;
+    constexpr std::array kCauseFirst = {group_without_workers, group_job_failing, group_dropping,
+                                        group_backlog};
+    std::map<std::string, std::set<control::ConditionKind>> groups;
     for (const HostView& host : overview.hosts) {
         if (!host.is_present()) continue;
         for (const control::Condition& each : host.bulletin.conditions) {
             if (each.severity == Severity::error && std::ranges::count(kCauseFirst, each.kind) > 0)
-                groups.insert(each.subject);
+                groups[each.subject].insert(each.kind);
         }
     }
-    for (const std::string& group : groups) {
+    for (const auto& [group, errors] : groups) {
         ProblemView risk;
         for (const control::ConditionKind kind : kCauseFirst) {
+            // A few parked jobs are no symptom of the others.
+            if (kind == group_job_failing && !errors.contains(kind)) continue;
             const std::string id = id_of({kind, {.item = group}, "", ""});
             const auto symptom = std::ranges::find(problems, id, &ProblemView::id);
             if (symptom == problems.end()) continue;

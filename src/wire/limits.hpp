@@ -101,16 +101,21 @@ inline constexpr std::size_t kAggregateMinima = 256;
 /// Rounds of one run; among a million members it has 69.
 /// At the limit: cannot be more.
 inline constexpr std::size_t kAggregateRoundsMax = 100;
-/// Jobs of one group and publisher that have begun and are not finished, also those that rest after
-/// a failure. Their state then fits kJobPagesMax.
+/// Jobs of one group and publisher in their first attempt. Their state then fits kJobPagesMax.
 /// At the limit: the publisher's later jobs wait.
 inline constexpr std::size_t kBegunJobsMax = 2048;
 /// The sequence of a job: far below the end of the numbers, so that no sum overflows.
 /// At the limit: only a faulty member gets there, and its events are no jobs.
 inline constexpr std::uint64_t kJobSequenceMax = std::uint64_t{1} << 62U;
 /// Datagrams with the state of one stream of jobs.
-/// At the limit: the rest is sent when earlier jobs are finished.
+/// At the limit: each note has another part of the resting and finished jobs.
 inline constexpr std::size_t kJobPagesMax = 64;
+/// The last error of a job.
+/// At the limit: the text is cut.
+inline constexpr std::size_t kJobErrorBytesMax = 512;
+/// Jobs that one section names singly.
+/// At the limit: the rest goes into another.
+inline constexpr std::size_t kNamedJobsMax = 100;
 /// Payload bytes in one part of a fetched job: a packet less the frame with the longest topic.
 /// At the limit: the rest goes into another.
 inline constexpr std::size_t kJobPartBytesMax = 900;

@@ -431,7 +431,7 @@ struct AnswerPart {
 
 // -- Groups of workers (protocol/groups/group.hpp) --
 
-/// A member with this version stores jobs. Only such members get `JobBacklog` and `JobStored`.
+/// A member with this version stores jobs. Only they get the sections from `JobBacklog` on.
 inline constexpr std::uint8_t kStoredJobsProtocol = 3;
 
 /// A hash of the name and the pattern of a group.
@@ -524,6 +524,35 @@ struct JobStored {
     friend bool operator==(const JobStored&, const JobStored&) = default;
 };
 
+/// The last failed attempt of a job. Of two, the one with more failures counts.
+struct JobFailure {
+    GroupId group;
+    StreamId stream;
+    std::uint64_t sequence = 1;
+    std::uint32_t failures = 1;
+    std::uint32_t lost_workers = 0;  ///< How many of the failures were the end of a worker.
+    MemberId host;
+    WallTime failed_at{};
+    std::string error{};
+    friend bool operator==(const JobFailure&, const JobFailure&) = default;
+};
+
+/// Asks for the `JobFailure` of each of these jobs.
+struct JobFailureRequest {
+    GroupId group;
+    StreamId stream;
+    std::vector<std::uint64_t> sequences{};
+    friend bool operator==(const JobFailureRequest&, const JobFailureRequest&) = default;
+};
+
+/// The sender's workers still run these jobs after their timeout. Each copy is one item.
+struct JobOverdue {
+    GroupId group;
+    StreamId stream;
+    std::vector<std::uint64_t> sequences{};
+    friend bool operator==(const JobOverdue&, const JobOverdue&) = default;
+};
+
 // -- A packet --
 
 using Section =
@@ -531,7 +560,8 @@ using Section =
                  SyncPull, StateDelta, EventFragment, EventFrontier, EventRequest, EventLink,
                  EventPressure, EventFeedback, EventPull, BurstRequest, BurstVerdict, Coordinate,
                  Heartbeats, Question, AnswerPart, StateRanges, StateWant, StateHello, StateCells,
-                 NoticeDigest, AggregateStep, JobNote, JobRequest, JobPart, JobBacklog, JobStored>;
+                 NoticeDigest, AggregateStep, JobNote, JobRequest, JobPart, JobBacklog, JobStored,
+                 JobFailure, JobFailureRequest, JobOverdue>;
 
 /// The age that follows this section as a further one; 0 if none does.
 inline std::uint32_t age_after(const Section& section) {

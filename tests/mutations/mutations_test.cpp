@@ -434,6 +434,8 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
             return all_stop_in_turn;
         case ignore_finished_streams:
             return late_return;
+        case never_wake_parked:
+            return outage_of_a_provider;
         case collect_by_time:
             return shared_state;
         case reset_after_absence:

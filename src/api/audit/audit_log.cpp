@@ -54,7 +54,7 @@ std::shared_ptr<Exchange> AuditLog::watch(std::shared_ptr<Exchange> inner, Insta
 void AuditLog::write(Instant now, Kind kind, std::string_view line) {
     if (kind == Kind::administration) return sink_(line);
     static constexpr std::array kSubjects = {"deletions of keys", "deregistrations", "drains",
-                                             "dismissals"};
+                                             "dismissals", "deletions of jobs"};
     const std::string_view name = kSubjects.at(std::to_underlying(kind));
     Minute& minute = minutes_.at(std::to_underlying(kind));
     if (now >= minute.end) {

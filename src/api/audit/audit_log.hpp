@@ -28,6 +28,7 @@ public:
         deregistration,
         drain,
         dismissal,
+        job_deletion,
         administration
     };
     /// May be empty. It can be called after the end of the API.

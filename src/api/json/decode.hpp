@@ -43,6 +43,7 @@ void add_content(BodyFields& from, EventBody& event);
 
 void add_fields(BodyFields& from, control::WorkerSpec& spec);
 void add_fields(BodyFields& from, control::JobAnswers& answers);
+void add_fields(BodyFields& from, control::JobSelection& jobs);
 
 struct RecordValue {
     std::string value;

@@ -52,6 +52,9 @@ void add_fields(AnswerFields& to, const std::vector<control::QueryAnswer>& answe
 void add_fields(AnswerFields& to, const control::QueryCall& call);
 void add_fields(AnswerFields& to, const control::GroupView& group);
 void add_fields(AnswerFields& to, const control::GroupView::Host& host);
+void add_fields(AnswerFields& to, const control::JobView::Failure& failure);
+void add_fields(AnswerFields& to, const control::JobView& job);
+void add_fields(AnswerFields& to, const control::JobList& list);
 
 void add_fields(AnswerFields& to, const control::KeysView& view);
 void add_fields(AnswerFields& to, const control::WipeView& wipe);

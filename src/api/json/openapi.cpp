@@ -43,6 +43,7 @@ std::string_view describe_placeholder(std::string_view name) {
     if (name == "group") return "The name of a group of workers.";
     if (name == "session") return "The id of the session, from its first item.";
     if (name == "part") return "A name that the client chooses, unique in the session.";
+    if (name == "job") return "The id of a job, as its list has it.";
     assert(name == "id" && "every placeholder of the table is described here");
     return "The id of the token.";
 }

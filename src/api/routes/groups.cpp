@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <deque>
 #include <fmt/core.h>
 #include <iterator>
@@ -91,6 +92,10 @@ void add_fields(BodyFields& from, control::JobAnswers& answers) {
     from.name("JobAnswers");
     add_job_ids(from, "done", answers.done, "The ids of finished jobs.");
     add_job_ids(from, "failed", answers.failed, "The ids of jobs to try again.");
+    from.add_optional(
+        "errors", answers.errors,
+        {.about = "Why they have failed, in the same order. 512 bytes of each are kept.",
+         .max = kJobIdsMax});
 }
 
 void add_fields(AnswerFields& to, const control::GroupView::Host& host) {
@@ -112,6 +117,8 @@ void add_fields(AnswerFields& to, const control::GroupView& group) {
            {"The names of hosts that may have workers, and whose daemon is away."});
     to.add("waiting", group.waiting, {"Also jobs that rest after a failure."});
     to.add("running", group.running, {"Also jobs that a host has queued for its workers."});
+    to.add("parked", group.parked, {"The part of waiting that has failed at least five times."});
+    to.add("overdue", group.overdue, {"Slots on this daemon whose job has passed its timeout."});
     to.add_optional("oldest_age_ms", group.oldest_age_ms,
                     {"The age of the oldest unfinished job."});
     to.add("failing", group.failing, {"Unfinished jobs that have failed at least twice."});
@@ -147,8 +154,12 @@ public:
     WorkerPart& operator=(const WorkerPart&) = delete;
 
     void add(std::vector<control::Job> jobs) {
+        unanswered_ += jobs.size();
         jobs_.insert(jobs_.end(), std::move_iterator(jobs.begin()), std::move_iterator(jobs.end()));
     }
+    void note_claims(std::size_t count) { unanswered_ += count; }
+    void note_answers(std::size_t count) { unanswered_ -= std::min(unanswered_, count); }
+    [[nodiscard]] bool excuses_reader() const override { return unanswered_ > 0; }
     void read(std::string& items, std::size_t bytes_max) override {
         for (; !jobs_.empty() && items.size() < bytes_max; jobs_.pop_front()) {
             AnswerFields fields(items += "data: {");
@@ -179,6 +190,7 @@ private:
     std::string name_;
     std::shared_ptr<void> dependent_;
     std::deque<control::Job> jobs_;
+    std::size_t unanswered_ = 0;
     bool has_ended_ = false;
 };
 
@@ -192,6 +204,7 @@ Outcome<void> put_worker(Service& service, const CallPointer& call) {
     const bool is_new = !part;
     if (is_new) {
         part = std::make_shared<WorkerPart>(service.control(), *session, name);
+        part->note_claims(spec.running.size());
         session->put(name, part);
     }
     const auto take = [weak = std::weak_ptr(session),
@@ -221,6 +234,7 @@ Outcome<void> answer_jobs(Service& service, const CallPointer& call) {
         return refuse(Refusal::Code::not_found, "the session has no such worker",
                       "put it again, and repeat the answers", "part");
     }
+    part->note_answers(answers.done.size() + answers.failed.size());
     service.control().answer_jobs(session->overlay(), part->number(), std::move(answers),
                                   answer(call));
     return {};

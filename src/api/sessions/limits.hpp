@@ -19,5 +19,8 @@ inline constexpr std::size_t kWorkerSlotsMax = 1024;
 /// The ids in one list of a worker: its running jobs, and as many whose answers are unconfirmed.
 /// At the limit: refused.
 inline constexpr std::size_t kJobIdsMax = 2 * kWorkerSlotsMax;
+/// The jobs of one list.
+/// At the limit: the others are only counted.
+inline constexpr std::size_t kListedJobsMax = 10'000;
 
 }  // namespace grapevine

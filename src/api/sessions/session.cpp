@@ -37,6 +37,11 @@ void Session::start() {
     follower_ = log_->follow(
         {.filter = {.topics = {}, .with_members = true, .services = {"*"}}, .wake = log_waker()});
     connect();
+    sink().excuse_reader_while([weak = weak_from_this(), this] {
+        return !weak.expired() && std::ranges::any_of(parts_, [](const auto& each) {
+            return each.second->excuses_reader();
+        });
+    });
     // Not in `on_closed`: a failed write calls that too, and the part that writes must outlive it.
     sink().on_closed([weak = weak_from_this(), this] {
         const auto self = weak.lock();

@@ -35,6 +35,8 @@ public:
     virtual void on_disconnected() {}
     /// Its client has ended this part.
     virtual void on_erased() {}
+    /// Its client may be too busy to read, so a full socket does not end the session.
+    [[nodiscard]] virtual bool excuses_reader() const { return false; }
     /// The session is about to end, because its client does not read.
     virtual void on_not_reading() {}
     /// Its application has taken the items before this position.

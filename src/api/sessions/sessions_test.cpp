@@ -81,6 +81,16 @@ TEST_F(Sessions, a_worker_gets_its_jobs_until_the_overlay_stops) {
               control::WorkerEnd::dismissed);
 }
 
+TEST_F(Sessions, a_worker_need_not_read_while_it_has_a_job) {
+    ASSERT_EQ(put("workers/1", R"({"topic":"t","group":"g"})"), 204);
+    EXPECT_FALSE(stream->is_busy());
+    bench.control.current_overlay.take_jobs(
+        std::vector<control::Job>{{{kPublisher, 3, 5}, 1, {}, {}, SharedBatch::of({"t", {}})}});
+    EXPECT_TRUE(stream->is_busy());
+    bench.ask("POST", path + "workers/1/answers", R"({"done":[")" + kPublisher + R"(-3-5"]})");
+    EXPECT_FALSE(stream->is_busy());
+}
+
 TEST_F(Sessions, a_worker_is_refused_beyond_its_limits) {
     const auto put_worker = [&](const std::string& group, std::size_t slots) {
         return put("workers/1",

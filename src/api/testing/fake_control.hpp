@@ -49,7 +49,8 @@ class FakeOverlay : public control::Overlay,
                     public control::OverlayMap,
                     public control::OverlayQueries,
                     public control::OverlayAdmin,
-                    public control::OverlayGroups {
+                    public control::OverlayGroups,
+                    public control::OverlayJobs {
 public:
     explicit FakeOverlay(std::vector<std::any>& asked) : asked_(asked) {}
 
@@ -58,6 +59,7 @@ public:
     control::OverlayQueries& queries() override { return *this; }
     control::OverlayAdmin& admin() override { return *this; }
     control::OverlayGroups& groups() override { return *this; }
+    control::OverlayJobs& jobs() override { return *this; }
 
     Outcome<void> put_worker(std::uint64_t /*worker*/, const control::WorkerSpec& spec,
                              control::JobTaker take) override {
@@ -86,6 +88,35 @@ public:
         return list_groups();
     }
     control::JobTaker take_jobs;
+
+    Outcome<std::vector<std::string>> patterns_of(const std::string& /*name*/) const override {
+        return std::vector<std::string>{"order.*"};
+    }
+    Outcome<control::JobList> list_jobs(const std::string& name,
+                                        const control::JobFilter& filter) override {
+        asked_.emplace_back(filter);
+        return control::JobList{{*show_job(name, {"00000000000000bb", 1, 7})}, 1, 0};
+    }
+    Outcome<control::JobView> show_job(const std::string& /*name*/,
+                                       const control::EventId& id) override {
+        return control::JobView{.id = id,
+                                .state = control::JobState::parked,
+                                .attempts = 5,
+                                .failure = {{"no such file", "beta", 900}},
+                                .age_ms = 16'000,
+                                .topic = "order.new",
+                                .payload = "4711",
+                                .payload_bytes = 4};
+    }
+    Outcome<std::uint64_t> retry_jobs(const std::string& /*name*/,
+                                      const control::JobSelection& jobs) override {
+        asked_.emplace_back(jobs);
+        return jobs.ids.size();
+    }
+    Outcome<std::uint64_t> delete_jobs(const std::string& name,
+                                       const control::JobSelection& jobs) override {
+        return retry_jobs(name, jobs);
+    }
 
     control::OverlayView view() const override { return overlay("a"); }
     std::vector<control::MemberView> members() const override {

@@ -36,6 +36,7 @@ public:
     void on_drained(std::function<void()> wake) override { drained = std::move(wake); }
     void close() override { is_closed = true; }
     void on_closed(std::function<void()> gone) override { closed = std::move(gone); }
+    void excuse_reader_while(const std::function<bool()>& busy) override { is_busy = busy; }
 
     void drain() {
         pending = 0;
@@ -47,6 +48,8 @@ public:
     }
     /// What came since the last call.
     std::string take() { return std::exchange(text, {}); }
+
+    std::function<bool()> is_busy;
 
     std::string text;
     std::size_t pending = 0;

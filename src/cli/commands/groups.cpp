@@ -22,9 +22,14 @@ std::string groups_table(const json::array& groups, const Paint& paint) {
                                     {"RUNNING", "/running", kRight},
                                     {"OLDEST", "/oldest_age_ms", kRight, show_age},
                                     {"FAILING", "", kRight, show_group_failures}};
-    const auto has_drops = [](const json::value& group) { return number_at(group, "dropped") > 0; };
-    if (std::ranges::any_of(groups, has_drops))
-        columns.push_back({"DROPPED", "/dropped", kRight, count_in(Style::bad)});
+    const auto add_unless_zero = [&](const char* title, const std::string& key, Style style) {
+        if (std::ranges::any_of(groups,
+                                [&](const auto& group) { return number_at(group, key) > 0; }))
+            columns.push_back({title, "/" + key, kRight, count_in(style)});
+    };
+    add_unless_zero("PARKED", "parked", Style::warning);
+    add_unless_zero("OVERDUE", "overdue", Style::warning);
+    add_unless_zero("DROPPED", "dropped", Style::bad);
     columns.push_back({"TOPIC", "/topic", {}, show_text, kFlowing});
     return table_of(groups, columns, paint);
 }
@@ -90,8 +95,10 @@ void add_groups(Commands& commands) {
   grapevine groups --json | jq '.groups[] | select(.workers == 0)'
 
 OLDEST is the age of the oldest unfinished job. FAILING counts the unfinished jobs that have failed
-at least twice, and shows the most failures of one. DROPPED counts this daemon's events that a full
-group without workers did not take. 'grapevine retire --group NAME' removes a group.)");
+at least twice, and shows the most failures of one. PARKED is a part of WAITING. OVERDUE counts the
+slots on this host whose job has passed its timeout. DROPPED counts this daemon's events that a full
+group without workers did not take. 'grapevine jobs NAME' shows the jobs, and 'grapevine retire
+--group NAME' removes a group.)");
 }
 
 }  // namespace grapevine::cli

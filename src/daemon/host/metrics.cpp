@@ -107,6 +107,8 @@ void add_overlay(MetricRegistry& registry, const control::OverlayView& view) {
         figure("group_jobs_waiting", group.waiting);
         figure("group_jobs_running", group.running);
         figure("group_jobs_failing", group.failing);
+        figure("group_jobs_parked", group.parked);
+        figure("group_slots_overdue", group.overdue);
         figure("group_oldest_job_age_seconds",
                static_cast<double>(group.oldest_age_ms.value_or(0)) / 1000);
         figure("group_bytes", group.bytes);

@@ -42,7 +42,10 @@ Outcome<void> GroupRequests::put_worker(std::uint64_t worker, const control::Wor
 
 Outcome<void> GroupRequests::answer_jobs(std::uint64_t worker, const control::JobAnswers& answers) {
     const auto done = GV_TRY(job_keys_of(answers.done));
-    const auto failed = GV_TRY(job_keys_of(answers.failed));
+    std::vector<protocol::FailedJob> failed;
+    for (const protocol::EventKey& job : GV_TRY(job_keys_of(answers.failed)))
+        failed.push_back(
+            {job, failed.size() < answers.errors.size() ? answers.errors[failed.size()] : ""});
     const Instant now = pump_.loop.now();
     const bool is_known =
         pump_.overlay.node(now)->groups(now)->answer(now, protocol::WorkerId(worker), done, failed);

@@ -19,6 +19,7 @@
 #include "daemon/pump/feed_connections.hpp"
 #include "daemon/pump/group_requests.hpp"
 #include "daemon/pump/group_sockets.hpp"
+#include "daemon/pump/job_requests.hpp"
 #include "daemon/pump/map/map_requests.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "daemon/pump/pump_context.hpp"
@@ -56,6 +57,7 @@ public:
     [[nodiscard]] control::OverlayQueries& queries() override { return parts_->queries; }
     [[nodiscard]] control::OverlayAdmin& admin() override { return parts_->admin; }
     [[nodiscard]] control::OverlayGroups& groups() override { return parts_->groups; }
+    [[nodiscard]] control::OverlayJobs& jobs() override { return parts_->job_requests; }
 
     [[nodiscard]] control::OverlayView view() const override;
     [[nodiscard]] std::vector<control::MemberView> members() const override;
@@ -131,6 +133,7 @@ private:
         QueryRequests queries{context};
         AdminRequests admin{context};
         GroupRequests groups{context};
+        JobRequests job_requests{context};
         SnapshotReader snapshots{context, map, admin};
     };
 

@@ -4,11 +4,17 @@
 #include <tuple>
 
 #include "base/mutant.hpp"
+#include "protocol/groups/limits.hpp"
 
 namespace grapevine::protocol {
 namespace {
 
-constexpr Duration kBackOffMax = std::chrono::seconds(30);
+/// A retry waits this long for another host or worker, which may be busy with a long job.
+constexpr Duration kAvoidTime = std::chrono::seconds(30);
+/// The rest of a job that no free worker may take now.
+constexpr Duration kPostponement = std::chrono::seconds(1);
+/// One lost worker is usually a deploy. After the second, the job itself may be the cause.
+constexpr std::uint32_t kLostWorkersOfApart = 2;
 
 std::uint32_t load_of(const std::map<MemberId, std::uint32_t>& loads, MemberId host) {
     const std::uint32_t* const load = find_value(loads, host);
@@ -23,7 +29,7 @@ void Dispatcher::put_worker(Instant now, WorkerId worker, Workers::Options optio
                             const std::vector<EventKey>& running) {
     workers_.put(worker, options);
     for (const EventKey& job : running) {
-        workers_.lease(now, job, worker);
+        workers_.lease(now, job, worker, runs_apart(job));
         if (const wire::JobRow* const row = own_row(job); row != nullptr && row->is_resting)
             write(now, job, {row->turn + 1, self_, row->failures});
     }
@@ -32,21 +38,21 @@ void Dispatcher::put_worker(Instant now, WorkerId worker, Workers::Options optio
 void Dispatcher::remove_worker(Instant now, WorkerId worker, Departure departure) {
     if (departure == Departure::dismissed) claims_until_ = now + kClaimTime;
     for (const EventKey& job : workers_.remove(worker)) {
-        if (departure == Departure::lost) fail(now, job);
+        if (departure == Departure::lost)
+            fail(now, job, worker, {self_, "its worker has ended", true});
         if (departure == Departure::closed) enqueue(now, job);
         if (departure == Departure::dismissed) workers_.await_claim(now, job, claims_until_);
     }
 }
 
-void Dispatcher::answer(Instant now, WorkerId worker, const EventKey& job, Verdict verdict) {
-    const bool is_in_time = workers_.answer(now, worker, job);
-    if (verdict == Verdict::done) {
-        if (!streams_.open(now, job.stream).state.finished_at(job.sequence.value()))
-            ++counters_.done;
-        finish(now, job);
-    } else if (is_in_time) {
-        fail(now, job);
-    }
+void Dispatcher::answer_done(Instant now, WorkerId worker, const EventKey& job) {
+    workers_.answer(now, worker, job, true);
+    if (!streams_.open(now, job.stream).state.finished_at(job.sequence.value())) ++counters_.done;
+    finish(now, job);
+}
+
+void Dispatcher::answer_failed(Instant now, WorkerId worker, const FailedJob& job) {
+    if (workers_.answer(now, worker, job.id, false)) fail(now, job.id, worker, {self_, job.error});
 }
 
 // -- Rows --
@@ -71,8 +77,18 @@ void Dispatcher::enqueue(Instant now, const EventKey& job) {
                                    : start.settled_at;
     if (now < claims_end && !row->is_resting) return workers_.await_claim(now, job, claims_end);
     const auto* const copy = find_value(stream.state.jobs(), job.sequence.value());
-    if (copy == nullptr || (row->is_resting && back_offs_.contains(job))) return;
-    (row->is_resting ? unplaced_ : waiting_).emplace(copy->published_at, job);
+    if (copy == nullptr) return;
+    if (!row->is_resting || row->failures == 0) {
+        (row->is_resting ? unplaced_ : waiting_).emplace(copy->published_at, job);
+        return;
+    }
+    const std::vector<MemberId> overdue = failures_.overdue_hosts(job);
+    if (overdue.size() >= kJobCopiesMax) return;
+    const wire::JobFailure* const failure = stream.failures.find(job.sequence.value());
+    retries_.enqueue(now, job, *row,
+                     {.stream = job.stream,
+                      .failed_host = failure != nullptr ? failure->host : kNobody,
+                      .overdue_host = overdue.empty() ? kNobody : overdue.front()});
 }
 
 void Dispatcher::write(Instant now, const EventKey& job, wire::JobRow row) {
@@ -97,13 +113,38 @@ void Dispatcher::finish(Instant now, const EventKey& job) {
     exchange_.announce(now, job, kNobody);
 }
 
-void Dispatcher::fail(Instant now, const EventKey& job) {
+void Dispatcher::fail(Instant now, const EventKey& job, WorkerId worker,
+                      const FailureExchange::Cause& cause) {
     const wire::JobRow* const row = own_row(job);
     if (row == nullptr) return;
     ++counters_.failed;
-    const Duration pause = std::chrono::seconds(1U << std::min(row->failures, 5U));
-    back_offs_[job] = now + std::min(pause, kBackOffMax);
-    write(now, job, {row->turn + 1, self_, row->failures + 1, true});
+    failures_.record(now, job, row->failures + 1, cause);
+    rest(now, job, row->failures + 1, Retries::back_off_after(row->failures + 1), worker);
+}
+
+void Dispatcher::rest(Instant now, const EventKey& job, std::uint32_t failures, Duration time,
+                      WorkerId worker) {
+    const wire::JobRow next{own_row(job)->turn + 1, self_, failures, true};
+    retries_.back_off(now, job, next, time, worker);
+    write(now, job, next);
+}
+
+// If the holder moves the job at the same moment, it may run twice.
+bool Dispatcher::retry_now(Instant now, const EventKey& job) {
+    const GroupStream& stream = streams_.at(job.stream);
+    const wire::JobRow* const row = stream.state.row(job.sequence.value());
+    if (row == nullptr || !row->is_resting || row->failures == 0) return false;
+    const MemberId owner = ownership_.acting_owner(now, stream);
+    const bool has_owner = owner == self_ || hosts_.is_peer(owner);
+    write(now, job, {row->turn + 1, has_owner ? owner : row->holder, row->failures, true});
+    return true;
+}
+
+bool Dispatcher::runs_apart(const EventKey& job) const {
+    const GroupStream* const stream = streams_.find(job.stream);
+    const wire::JobFailure* const failure =
+        stream != nullptr ? stream->failures.find(job.sequence.value()) : nullptr;
+    return failure != nullptr && failure->lost_workers >= kLostWorkersOfApart;
 }
 
 // -- Placing --
@@ -121,6 +162,60 @@ MemberId Dispatcher::choose(const Offers& offers, const JobStream* window, Membe
     return std::get<MemberId>(best);
 }
 
+/// Null unless we own the stream: to another host, all hosts look full while there is a backlog.
+const JobStream* Dispatcher::window_of(Instant now, const wire::StreamId& stream) const {
+    const GroupStream& known = streams_.at(stream);
+    return ownership_.acting_owner(now, known) == self_ ? &known.state : nullptr;
+}
+
+/// Returns false if the job has to wait.
+bool Dispatcher::place_retry(Instant now, Offers offers, const EventKey& job,
+                             const Retries::Route& route, Instant due_at) {
+    const wire::JobRow* const row = own_row(job);
+    if (row == nullptr || !retries_.is_due(job, *row)) return true;
+    if (!share_.allows_one_more(streams_.totals().retries)) return false;
+    std::erase_if(offers, [&](const GroupHosts::Offer& offer) {
+        if (offer.room == 0 || offer.host != route.overdue_host) return offer.room == 0;
+        const auto* const presence = find_value(hosts_.presence(), offer.host);
+        return offer.host == self_ ? workers_.count() < 2
+                                   : presence == nullptr || presence->workers < 2;
+    });
+    const bool avoids = now < due_at + kAvoidTime;
+    const bool avoids_host = avoids && std::ranges::any_of(offers, [&](const auto& offer) {
+                                 return offer.host != route.failed_host;
+                             });
+    const bool avoids_worker = avoids && workers_.has_other(route.failed_worker);
+    const std::optional<WorkerId> worker = workers_.pick_free(
+        [&](WorkerId each) { return !avoids_worker || each != route.failed_worker; });
+    std::erase_if(offers, [&](const GroupHosts::Offer& offer) {
+        return (avoids_host && offer.host == route.failed_host) || (offer.host == self_ && !worker);
+    });
+    const MemberId host = choose(offers, window_of(now, job.stream), route.failed_host);
+    if (host == kNobody) return false;
+    write(now, job, {row->turn + 1, host, row->failures});
+    if (host == self_ && worker && waiting_here(job) != nullptr &&
+        workers_.may_take(*worker, job, runs_apart(job)))
+        start(now, job, *worker);
+    return true;
+}
+
+void Dispatcher::update_share(Instant now, const Offers& offers) {
+    RetryShare::Usage usage{.retries = streams_.totals().retries};
+    for (const GroupHosts::Offer& offer : offers) usage.slots += std::min(offer.slots, offer.room);
+    const auto is_new = [&](const auto& queued) {
+        const wire::JobRow* const row = waiting_here(queued.second);
+        return row != nullptr && row->failures == 0;
+    };
+    const auto has_new = [&](const wire::StreamId& id) {
+        GroupStream& stream = streams_.at(id);
+        return stream.state.next_to_begin() != 0 && streams_.has_room_to_begin(stream);
+    };
+    usage.new_jobs_wait = (usage.retries > 0 || retries_.has_queued()) &&
+                          (!unplaced_.empty() || std::ranges::any_of(waiting_, is_new) ||
+                           std::ranges::any_of(streams_.open_ids(), has_new));
+    share_.update(now, usage);
+}
+
 void Dispatcher::place_again(Instant now, const Offers& offers) {
     std::set<wire::StreamId> full;
     for (auto each = unplaced_.begin();
@@ -131,12 +226,8 @@ void Dispatcher::place_again(Instant now, const Offers& offers) {
             continue;
         }
         const wire::JobRow* const row = own_row(job);
-        if (row != nullptr && row->is_resting && !back_offs_.contains(job)) {
-            // To another host than the owner, all hosts look full while there is a backlog.
-            const GroupStream& stream = streams_.at(job.stream);
-            const bool is_owner = ownership_.acting_owner(now, stream) == self_;
-            const MemberId host = choose(offers, is_owner ? &stream.state : nullptr,
-                                         row->failures > 0 ? self_ : kNobody);
+        if (row != nullptr && row->is_resting && row->failures == 0) {
+            const MemberId host = choose(offers, window_of(now, job.stream), kNobody);
             if (host == kNobody) {
                 full.insert(job.stream);
                 continue;
@@ -150,8 +241,8 @@ void Dispatcher::place_again(Instant now, const Offers& offers) {
 void Dispatcher::begin_jobs(Instant now, const Offers& offers) {
     for (const wire::StreamId& id : streams_.open_ids()) {
         GroupStream& stream = streams_.at(id);
-        if (!ownership_.may_begin(now, stream)) continue;
-        while (stream.state.rows().size() < kBegunJobsMax) {
+        if (stream.state.next_to_begin() == 0 || !ownership_.may_begin(now, stream)) continue;
+        while (streams_.has_room_to_begin(stream)) {
             const std::uint64_t sequence = stream.state.next_to_begin();
             // Beyond the cache, we have a job only until it is stored, and others lack it.
             if (sequence == 0 || sequence >= stream.cache_end) break;
@@ -164,20 +255,35 @@ void Dispatcher::begin_jobs(Instant now, const Offers& offers) {
     }
 }
 
+/// The row of a job that we hold and have, and that needs a worker; or null.
+const wire::JobRow* Dispatcher::waiting_here(const EventKey& job) const {
+    const wire::JobRow* const row = own_row(job);
+    const bool waits = row != nullptr && !row->is_resting && !workers_.leases().contains(job) &&
+                       streams_.at(job.stream).state.jobs().contains(job.sequence.value());
+    return waits ? row : nullptr;
+}
+
+void Dispatcher::start(Instant now, const EventKey& job, WorkerId worker) {
+    workers_.lease(now, job, worker, runs_apart(job));
+    context_.outbox.push(Assignment{worker, job, own_row(job)->failures + 1,
+                                    streams_.at(job.stream).state.jobs().at(job.sequence.value())});
+}
+
 void Dispatcher::assign(Instant now) {
     while (!waiting_.empty()) {
-        const EventKey job = waiting_.begin()->second;
-        const wire::JobRow* const row = own_row(job);
-        const auto* const copy =
-            row != nullptr ? find_value(streams_.at(job.stream).state.jobs(), job.sequence.value())
-                           : nullptr;
-        if (copy != nullptr && !row->is_resting && !workers_.leases().contains(job)) {
-            const auto worker = workers_.pick_free();
+        const auto queued = *waiting_.begin();
+        const EventKey& job = queued.second;
+        if (const wire::JobRow* const row = waiting_here(job)) {
+            std::optional<WorkerId> worker = workers_.pick_free();
             if (!worker) return;
-            workers_.lease(now, job, *worker);
-            context_.outbox.push(Assignment{*worker, job, row->failures + 1, *copy});
+            const auto may_take = [&](WorkerId each) {
+                return workers_.may_take(each, job, runs_apart(job));
+            };
+            if (row->failures > 0 && !may_take(*worker)) worker = workers_.pick_free(may_take);
+            // Waiting here would keep other jobs from the free slot.
+            worker ? start(now, job, *worker) : rest(now, job, row->failures, kPostponement, {});
         }
-        waiting_.erase(waiting_.begin());
+        waiting_.erase(queued);
     }
 }
 
@@ -211,11 +317,17 @@ void Dispatcher::dispatch(Instant now) {
         return;
     }
     if (ownership_.takes_jobs(now) && workers_.room(now) == 0) shed(now);
-    if (const Offers offers = ownership_.offers(now); !offers.empty()) {
+    const Offers offers = ownership_.offers(now);
+    update_share(now, offers);
+    if (!offers.empty()) {
+        retries_.place_all([&](const EventKey& job, const Retries::Route& route, Instant due_at) {
+            return place_retry(now, offers, job, route, due_at);
+        });
         place_again(now, offers);
         begin_jobs(now, offers);
     }
     if (ownership_.takes_jobs(now)) assign(now);
+    update_share(now, offers);
 }
 
 // -- Rounds --
@@ -228,6 +340,10 @@ void Dispatcher::review_rows(Instant now, const GroupStream& stream) {
     for (const auto& [sequence, row] : stream.state.rows()) {
         const EventKey job{stream.id, EventSequence(sequence)};
         if (is_owner && hosts_.is_gone(now, row.holder)) {
+            if (!row.is_resting) {
+                failures_.record(now, job, row.failures + 1,
+                                 {row.holder, "its host was out of reach for 30 seconds", true});
+            }
             write(now, job, {row.turn + 1, self_, row.failures + (row.is_resting ? 0 : 1), true});
         } else if (row.holder == self_) {
             enqueue(now, job);
@@ -243,9 +359,30 @@ void Dispatcher::review_rows(Instant now, const GroupStream& stream) {
     }
 }
 
-void Dispatcher::advance(Instant now) {
-    std::erase_if(back_offs_, [&](const auto& each) { return each.second <= now; });
-    for (const EventKey& job : workers_.expire(now)) fail(now, job);
+/// A success after failures may be the end of an outage, so the jobs that it has parked are due.
+void Dispatcher::end_back_offs(Instant now, bool has_succeeded) {
+    for (const wire::StreamId& id : streams_.open_ids()) {
+        if (!has_succeeded || GV_MUTANT(never_wake_parked)) break;
+        for (const std::uint64_t sequence : streams_.at(id).state.pop_newly_parked())
+            retries_.wake(now, {id, EventSequence(sequence)});
+    }
+    // Only the owner knows at once when another host has room.
+    const bool has_other_host = !hosts_.offers().empty();
+    for (const EventKey& job :
+         retries_.advance(now, [this](const EventKey& each) { return own_row(each); })) {
+        if (has_other_host && hosts_.is_peer(ownership_.acting_owner(now, streams_.at(job.stream))))
+            give_back(now, job);
+    }
+}
+
+void Dispatcher::advance(Instant now, bool has_succeeded) {
+    for (const auto& [job, lease] : workers_.expire(now)) {
+        const bool is_lost = lease.worker == WorkerId();
+        fail(now, job, lease.worker,
+             {self_, is_lost ? "its worker has not returned to the daemon" : "it has timed out",
+              is_lost});
+    }
+    end_back_offs(now, has_succeeded);
     waiting_.clear();
     unplaced_.clear();
     for (const wire::StreamId& id : streams_.open_ids()) review_rows(now, streams_.at(id));

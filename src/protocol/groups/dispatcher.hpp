@@ -6,8 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/checksum.hpp"
 #include "base/random.hpp"
+#include "protocol/groups/failure_exchange.hpp"
 #include "protocol/groups/ownership.hpp"
+#include "protocol/groups/retries.hpp"
+#include "protocol/groups/retry_share.hpp"
 #include "protocol/groups/state_exchange.hpp"
 
 namespace grapevine::protocol {
@@ -19,11 +23,11 @@ namespace grapevine::protocol {
 ///     a job that            is moved by          to
 ///     has not begun         its stream's owner   the least loaded host with credit
 ///     waits for a slot      its holder           a free worker; back to the owner if it is surplus
-///     has failed            its holder           another host, after a back-off
+///     has failed            its holder           the owner, after a back-off
+///     is due again          the owner            another host; without one, another worker
 ///     has a gone holder     its stream's owner   the least loaded host with credit
 class Dispatcher {
 public:
-    enum class Verdict : std::uint8_t { done, failed };
     enum class Departure : std::uint8_t {
         closed,     ///< The worker has not begun the jobs that it still has.
         lost,       ///< Its connection has ended, so its jobs have failed.
@@ -36,25 +40,35 @@ public:
 
     Dispatcher(const GroupContext& context, GroupStreams& streams, const GroupHosts& hosts,
                Workers& workers, const Ownership& ownership, StateExchange& exchange,
-               std::uint64_t seed)
+               FailureExchange& failures, std::uint64_t seed)
         : context_(context),
           streams_(streams),
           hosts_(hosts),
           workers_(workers),
           ownership_(ownership),
           exchange_(exchange),
-          random_(seed) {}
+          failures_(failures),
+          random_(seed),
+          retries_(mix64(seed)) {}
 
     /// `running`: the jobs that the worker has from an earlier connection.
     void put_worker(Instant now, WorkerId worker, Workers::Options options,
                     const std::vector<EventKey>& running);
     void remove_worker(Instant now, WorkerId worker, Departure departure);
-    void answer(Instant now, WorkerId worker, const EventKey& job, Verdict verdict);
+    void answer_done(Instant now, WorkerId worker, const EventKey& job);
+    void answer_failed(Instant now, WorkerId worker, const FailedJob& job);
+
+    // A person may do these on any host.
+    /// Also deletes a job. A worker that has it goes on.
+    void finish(Instant now, const EventKey& job);
+    /// Ends the back-off of a job. Returns false if it does not rest after a failure.
+    bool retry_now(Instant now, const EventKey& job);
 
     /// Moves all jobs that can move. While we leave, that is to the successor.
     void dispatch(Instant now);
     /// One round: ends back-offs and leases, and takes the jobs of gone holders back.
-    void advance(Instant now);
+    /// `has_succeeded`: since the last round, a job was finished on any host.
+    void advance(Instant now, bool has_succeeded);
 
     /// Workers that have lost this daemon may still run, and return.
     [[nodiscard]] bool awaits_workers(Instant now) const {
@@ -68,16 +82,26 @@ private:
     using Offers = std::vector<GroupHosts::Offer>;
 
     [[nodiscard]] const wire::JobRow* own_row(const EventKey& job) const;
+    [[nodiscard]] const wire::JobRow* waiting_here(const EventKey& job) const;
     void enqueue(Instant now, const EventKey& job);
     void write(Instant now, const EventKey& job, wire::JobRow row);
     void give_back(Instant now, const EventKey& job);
     void pass(Instant now, const EventKey& job, MemberId holder);
-    void finish(Instant now, const EventKey& job);
-    void fail(Instant now, const EventKey& job);
+    void fail(Instant now, const EventKey& job, WorkerId worker,
+              const FailureExchange::Cause& cause);
+    void rest(Instant now, const EventKey& job, std::uint32_t failures, Duration time,
+              WorkerId worker);
+    [[nodiscard]] bool runs_apart(const EventKey& job) const;
+    [[nodiscard]] const JobStream* window_of(Instant now, const wire::StreamId& stream) const;
     [[nodiscard]] MemberId choose(const Offers& offers, const JobStream* window, MemberId avoided);
     void place_again(Instant now, const Offers& offers);
+    bool place_retry(Instant now, Offers offers, const EventKey& job, const Retries::Route& route,
+                     Instant due_at);
+    void update_share(Instant now, const Offers& offers);
     void begin_jobs(Instant now, const Offers& offers);
+    void start(Instant now, const EventKey& job, WorkerId worker);
     void assign(Instant now);
+    void end_back_offs(Instant now, bool has_succeeded);
     void shed(Instant now);
     void review_rows(Instant now, const GroupStream& stream);
     void give_away(Instant now, GroupStream& stream);
@@ -88,12 +112,14 @@ private:
     Workers& workers_;
     const Ownership& ownership_;
     StateExchange& exchange_;
+    FailureExchange& failures_;
     const MemberId self_ = context_.membership.self();
     Random random_;
     // Indexes of our own rows. They may have outdated entries, and are built again in each round.
     Queue waiting_;   ///< For a slot here.
-    Queue unplaced_;  ///< For a host.
-    std::map<EventKey, Instant> back_offs_;
+    Queue unplaced_;  ///< For a host, and have not failed.
+    Retries retries_;
+    RetryShare share_;
     Instant claims_until_ = Instant::min();  ///< For the workers that the daemon has dismissed.
     Counters counters_;
 };

@@ -15,8 +15,10 @@ Group::Group(Instant now, GroupTerms terms, const GroupContext& context, JobImag
       informed_at_(std::max(context.start.settled_at, now + 4 * kGroupRound)),
       hosts_(now, context.membership, context.start.unknown_gone_at),
       exchange_(context, terms_, streams_, hosts_, workers_, ownership_, seed),
-      dispatcher_(context, streams_, hosts_, workers_, ownership_, exchange_, mix64(seed + 1)),
       copies_(context, terms_, streams_, workers_, ownership_, mix64(seed + 2)),
+      failures_(context, terms_, streams_, hosts_, workers_, ownership_, copies_, mix64(seed + 3)),
+      dispatcher_(context, streams_, hosts_, workers_, ownership_, exchange_, failures_,
+                  mix64(seed + 1)),
       next_round_(now) {
     writer_.restore(now, std::move(image));
     copies_.delete_old(now);
@@ -100,6 +102,18 @@ void Group::handle(Instant now, MemberId from, const wire::JobStored& message) {
         copies_.prefer(*stream, message.first);
 }
 
+void Group::handle(Instant /*now*/, MemberId /*from*/, const wire::JobFailure& failure) {
+    failures_.handle(failure);
+}
+
+void Group::handle(Instant /*now*/, MemberId from, const wire::JobFailureRequest& request) {
+    failures_.handle(from, request);
+}
+
+void Group::handle(Instant now, MemberId from, const wire::JobOverdue& report) {
+    failures_.handle(now, from, report);
+}
+
 void Group::loaded(Instant now, const ReadJobs& read, const std::vector<StoreRow>& rows) {
     copies_.loaded(now, read, rows);
     has_news_ = true;
@@ -133,7 +147,8 @@ void Group::advance(Instant now) {
     standby_wait_.advance();
     for (const wire::StreamId& id : streams_.open_ids()) exchange_.exchange(now, streams_.at(id));
     copies_.advance(now);
-    dispatcher_.advance(now);
+    failures_.advance(now);
+    dispatcher_.advance(now, streak_.advance(now, streams_.totals()));
 }
 
 // -- Questions --
@@ -157,17 +172,21 @@ Group::Status Group::status(Instant now) const {
         const JobTally backlog = copies_.backlog(stream);
         if (backlog.jobs == 0) continue;
         all.add(backlog);
+        status.is_parking_full |= streams_.is_parking_full(stream);
         std::uint64_t running = 0;
+        std::uint64_t parked = 0;
         for (const auto& [sequence, row] : stream.state.rows()) {
-            const bool is_alive =
-                row.holder == context_.membership.self() || hosts_.is_peer(row.holder);
-            if (!row.is_resting && is_alive) ++running;
+            if (is_running(row)) {
+                ++running;
+            } else if (is_parked(row)) {
+                ++parked;
+            }
             if (row.failures >= 2) ++status.failing;
-            if (row.failures <= status.failures_max) continue;
-            status.failures_max = row.failures;
-            status.most_failed = {id, EventSequence(sequence)};
+            status.failures_max = std::max(status.failures_max, row.failures);
         }
-        status.running += std::min(running, backlog.jobs);
+        running = std::min(running, backlog.jobs);
+        status.running += running;
+        status.parked += std::min(parked, backlog.jobs - running);
     }
     status.waiting = all.jobs - status.running;
     status.bytes = all.bytes;

@@ -7,6 +7,7 @@
 
 #include "protocol/groups/backlog_limit.hpp"
 #include "protocol/groups/dispatcher.hpp"
+#include "protocol/groups/failure_streak.hpp"
 #include "protocol/groups/job_copies.hpp"
 #include "protocol/groups/job_writer.hpp"
 #include "protocol/groups/standby_wait.hpp"
@@ -19,12 +20,13 @@ namespace grapevine::protocol {
 /// Each event of the group's topics is a job. The publisher and a standby store it, and members
 /// keep the oldest jobs in memory. This class passes each input to the parts that it concerns:
 ///
-///     Ownership      which host may move a job; a new owner first completes its `Takeover`
-///     Dispatcher     places jobs on hosts, and assigns ours to workers
-///     StateExchange  tells other members which jobs have begun and are finished
-///     JobCopies      gets the jobs themselves, from events, our disk and peers
-///     JobWriter      stores and erases them
-///     BacklogLimit   whether there is room for another one
+///     Ownership        which host may move a job; a new owner first completes its `Takeover`
+///     Dispatcher       places jobs on hosts, and assigns ours to workers
+///     StateExchange    tells other members which jobs have begun and are finished
+///     FailureExchange  tells them why jobs have failed
+///     JobCopies        gets the jobs themselves, from events, our disk and peers
+///     JobWriter        stores and erases them
+///     BacklogLimit     whether there is room for another one
 class Group {
 public:
     struct Definition {
@@ -35,9 +37,9 @@ public:
     struct Status {
         std::uint64_t waiting = 0;
         std::uint64_t running = 0;
+        std::uint64_t parked = 0;   ///< A part of `waiting`.
         std::uint64_t failing = 0;  ///< Jobs that have failed at least twice.
         std::uint32_t failures_max = 0;
-        EventKey most_failed{};
         std::optional<WallTime> oldest{};
         std::uint64_t bytes = 0;
         Dispatcher::Counters counters{};
@@ -45,6 +47,7 @@ public:
         Instant dropped_at = Instant::min();
         Instant refused_at = Instant::min();
         bool is_catching_up = false;  ///< There may be jobs that these figures lack.
+        bool is_parking_full = false;
         bool has_unreadable = false;  ///< Our disk does not return some of its jobs.
     };
 
@@ -59,6 +62,9 @@ public:
     void handle(Instant now, MemberId from, const wire::JobPart& part);
     void handle(Instant now, MemberId from, const wire::JobBacklog& report);
     void handle(Instant now, MemberId from, const wire::JobStored& message);
+    void handle(Instant now, MemberId from, const wire::JobFailure& failure);
+    void handle(Instant now, MemberId from, const wire::JobFailureRequest& request);
+    void handle(Instant now, MemberId from, const wire::JobOverdue& report);
     void loaded(Instant now, const ReadJobs& read, const std::vector<StoreRow>& rows);
     /// A publisher was refused because of this group.
     void note_refusal(Instant now) { history_.refused_at = now; }
@@ -70,7 +76,7 @@ public:
     void advance(Instant now);
     [[nodiscard]] Instant deadline() const { return std::min(next_round_, exchange_.deadline()); }
 
-    /// For one input of a worker.
+    /// For one input of a worker or a person.
     [[nodiscard]] Dispatcher& dispatcher() {
         has_news_ = true;
         return dispatcher_;
@@ -78,11 +84,15 @@ public:
     [[nodiscard]] GroupHosts& hosts() { return hosts_; }
     [[nodiscard]] GroupStreams& streams() { return streams_; }
     [[nodiscard]] JobWriter& writer() { return writer_; }
+    [[nodiscard]] JobCopies& copies() { return copies_; }
 
     [[nodiscard]] const GroupTerms& terms() const { return terms_; }
     [[nodiscard]] const GroupHosts& hosts() const { return hosts_; }
     [[nodiscard]] const Workers& workers() const { return workers_; }
     [[nodiscard]] const GroupStreams& streams() const { return streams_; }
+    [[nodiscard]] const JobCopies& copies() const { return copies_; }
+    [[nodiscard]] const FailureExchange& failures() const { return failures_; }
+    [[nodiscard]] const FailureStreak& streak() const { return streak_; }
     [[nodiscard]] const BacklogLimit& limit() const { return limit_; }
     [[nodiscard]] bool takes_jobs(Instant now) const { return ownership_.takes_jobs(now); }
     [[nodiscard]] bool awaits_workers(Instant now) const { return dispatcher_.awaits_workers(now); }
@@ -90,6 +100,11 @@ public:
     /// Whether our jobs up to this event are on the disks that their publisher waits for.
     [[nodiscard]] bool has_accepted(const EventKey& event) const {
         return writer_.has_stored(event) && standby_wait_.is_over(event);
+    }
+    /// Whether a living host has the job at a worker, or has queued it for one.
+    [[nodiscard]] bool is_running(const wire::JobRow& row) const {
+        return !row.is_resting &&
+               (row.holder == context_.membership.self() || hosts_.is_peer(row.holder));
     }
     /// Whether this host is responsible for unfinished jobs, because it stores them.
     [[nodiscard]] bool keeps_jobs() const;
@@ -107,8 +122,10 @@ private:
     JobWriter writer_{context_, terms_, streams_, hosts_, limit_};
     StandbyWait standby_wait_{context_, terms_, streams_};
     StateExchange exchange_;
-    Dispatcher dispatcher_;
     JobCopies copies_;
+    FailureExchange failures_;
+    Dispatcher dispatcher_;
+    FailureStreak streak_;
     Instant next_round_;
     bool has_news_ = false;  ///< The dispatcher may have work.
     Status history_;         ///< Its drops and refusals.

@@ -29,6 +29,12 @@ struct Assignment {
 };
 using GroupAction = std::variant<Assignment, CommitJobs, ReadJobs>;
 
+/// A worker's report of a failed attempt.
+struct FailedJob {
+    EventKey id;
+    std::string error{};
+};
+
 /// What the shared map says about a group.
 struct GroupTerms {
     wire::GroupId id;
@@ -58,7 +64,7 @@ struct GroupStart {
 /// The memory of the copies of jobs, of all groups together, as of the last input.
 struct JobCache {
     std::size_t budget = 0;
-    std::size_t bytes = 0;    ///< Copies that may be freed.
+    std::size_t bytes = 0;    ///< Copies that may be freed. Parked jobs have a budget of their own.
     std::size_t pending = 0;  ///< Copies that wait for our disk.
     std::size_t streams = 0;  ///< Open streams.
 
@@ -72,6 +78,7 @@ struct JobCache {
 struct GroupContext {
     const Membership& membership;
     const EventBus& bus;
+    const WallClock& clock;
     Packer& packer;
     const Standbys& standbys;
     FinishedStreams& finished;

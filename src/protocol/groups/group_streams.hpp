@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -7,6 +8,8 @@
 #include <vector>
 
 #include "protocol/groups/group_context.hpp"
+#include "protocol/groups/job_failures.hpp"
+#include "protocol/groups/span_selector.hpp"
 #include "protocol/groups/stored_jobs.hpp"
 #include "protocol/groups/takeover.hpp"
 
@@ -23,16 +26,22 @@ struct GroupStream {
     [[nodiscard]] bool has_jobs() const { return !state.jobs().empty() || !stored.is_empty(); }
     /// Whether some jobs are neither in our memory nor on our disk.
     [[nodiscard]] bool lacks_jobs() const { return stored.lack_from(state, 0).has_value(); }
-    /// The bytes in memory that need not wait for our disk.
+    /// The bytes in memory that wait for our disk.
+    [[nodiscard]] std::size_t pending_bytes() const {
+        return is_writer ? state.unstored_bytes() : 0;
+    }
+    /// The bytes in memory that neither do that, nor are parked.
     [[nodiscard]] std::size_t cached_bytes() const {
-        return state.bytes() - (is_writer ? state.unstored_bytes() : 0);
+        return state.bytes() - std::min(state.bytes(), pending_bytes() + state.parked_bytes());
     }
 
     const wire::StreamId id;
     JobStream state;
     StoredJobs stored;
+    JobFailures failures;
     wire::JobRow owner;  ///< The turn 0 stands for the publisher.
     Takeover takeover;
+    SpanSelector selector;
     Instant changed_at{};
     /// The last job one round ago and in this round. Later ones may be on their way as events.
     std::uint64_t overdue_to = 0;
@@ -74,6 +83,10 @@ public:
     [[nodiscard]] const std::set<wire::StreamId>& open_ids() const { return open_; }
     [[nodiscard]] const std::map<wire::StreamId, GroupStream>& all() const { return streams_; }
     [[nodiscard]] const JobTotals& totals() const { return totals_; }
+    /// Whether the stream has as many parked jobs as it may, or the group as many bytes of them.
+    [[nodiscard]] bool is_parking_full(const GroupStream& stream) const;
+    /// Whether the limits allow another job of the stream to begin.
+    [[nodiscard]] bool has_room_to_begin(const GroupStream& stream) const;
     void check_invariants() const;
 
 private:

@@ -45,7 +45,8 @@ Groups::Groups(const Membership& membership, const EventBus& bus, Packer& packer
       definitions_(map, clock),
       finished_(map, clock),
       standbys_(membership, records),
-      context_{membership, bus, packer, standbys_, finished_, disk_, cache_, start_, outbox_},
+      context_{membership, bus,   clock,  packer, standbys_,
+               finished_,  disk_, cache_, start_, outbox_},
       random_(seed) {}
 
 void Groups::restore(const JobSettings& settings, JobImage image, bool expects_peers) {
@@ -249,13 +250,12 @@ void Groups::remove_worker(Instant now, WorkerId worker, Group::Departure depart
 }
 
 bool Groups::answer(Instant now, WorkerId worker, const std::vector<EventKey>& done,
-                    const std::vector<EventKey>& failed) {
+                    const std::vector<FailedJob>& failed) {
     const wire::GroupId* const id = find_value(workers_, worker);
     if (id == nullptr) return false;
     Dispatcher& dispatcher = groups_.at(*id)->dispatcher();
-    for (const EventKey& job : done) dispatcher.answer(now, worker, job, Dispatcher::Verdict::done);
-    for (const EventKey& job : failed)
-        dispatcher.answer(now, worker, job, Dispatcher::Verdict::failed);
+    for (const EventKey& job : done) dispatcher.answer_done(now, worker, job);
+    for (const FailedJob& job : failed) dispatcher.answer_failed(now, worker, job);
     return true;
 }
 

@@ -44,7 +44,7 @@ public:
     void remove_worker(Instant now, WorkerId worker, Group::Departure departure);
     /// False if there is no such worker.
     bool answer(Instant now, WorkerId worker, const std::vector<EventKey>& done,
-                const std::vector<EventKey>& failed);
+                const std::vector<FailedJob>& failed);
     /// Removes a group with its jobs on all members. The caller has checked that it has no workers.
     Outcome<void> retire(Instant now, wire::GroupId id);
 
@@ -85,6 +85,8 @@ public:
     [[nodiscard]] const std::map<wire::GroupId, std::unique_ptr<Group>>& all() const {
         return groups_;
     }
+    /// For one command of a person. The group exists.
+    [[nodiscard]] Group& at(wire::GroupId id) { return *groups_.at(id); }
     [[nodiscard]] const JobDisk& disk() const { return disk_; }
     /// The members whose records name the group, also those that are dead or have left.
     [[nodiscard]] std::vector<MemberId> hosts_with_workers(wire::GroupId id) const;

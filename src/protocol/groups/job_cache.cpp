@@ -36,7 +36,7 @@ void fit_into_cache(JobCache& cache, std::vector<GroupStream*>& streams) {
     cache.bytes = cache.pending = 0;
     for (const GroupStream* const stream : streams) {
         cache.bytes += stream->cached_bytes();
-        cache.pending += stream->state.bytes() - stream->cached_bytes();
+        cache.pending += stream->pending_bytes();
     }
     if (cache.bytes <= cache.budget) return;
     std::ranges::stable_sort(streams, std::greater(), &GroupStream::cached_bytes);

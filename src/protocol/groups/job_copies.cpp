@@ -58,7 +58,7 @@ void JobCopies::delete_old(Instant now) {
 }
 
 bool JobCopies::needs_copies(Instant now, const GroupStream& stream) const {
-    return workers_.count() > 0 ||
+    return workers_.count() > 0 || now < listed_until_ ||
            ownership_.acting_owner(now, stream) == context_.membership.self();
 }
 

@@ -15,6 +15,7 @@ namespace grapevine::protocol {
 ///
 ///     a host that          needs                     and gets them from
 ///     owns, or has workers the oldest, in memory     its disk, or else a peer
+///     lists jobs           the same, for a minute    the same
 ///     is a writer          all, on its disk          a peer
 ///     is neither           none                      events only, while its memory has room
 class JobCopies {
@@ -44,10 +45,14 @@ public:
 
     /// Fetches the jobs from this sequence on before older ones.
     void prefer(const GroupStream& stream, std::uint64_t sequence);
+    /// A person lists the jobs on this host.
+    void note_listing(Instant now) { listed_until_ = now + std::chrono::minutes(1); }
     /// Continues fetching, if that has waited for our disk.
     void resume(Instant now);
     void advance(Instant now);
 
+    /// Whether this host keeps the oldest jobs of the stream in memory.
+    [[nodiscard]] bool needs_copies(Instant now, const GroupStream& stream) const;
     /// Includes the jobs that only other members have, as far as these have reported them.
     [[nodiscard]] JobTally backlog(const GroupStream& stream) const;
     /// Whether peers have jobs that `backlog` does not count.
@@ -79,7 +84,6 @@ private:
         JobStream jobs{totals};
     };
 
-    [[nodiscard]] bool needs_copies(Instant now, const GroupStream& stream) const;
     void start_fetching(Instant now, GroupStream& stream);
     void fetch(Instant now, GroupStream& stream);
     void load(Instant now, GroupStream& stream);
@@ -93,6 +97,7 @@ private:
     const Workers& workers_;
     const Ownership& ownership_;
     Random random_;
+    Instant listed_until_ = Instant::min();
     std::map<wire::StreamId, Supply> supplies_;
     std::map<MemberId, std::unique_ptr<Page>> pages_;  ///< Of this round, at most kJobReadsMax.
 };

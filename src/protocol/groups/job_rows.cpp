@@ -31,6 +31,11 @@ std::string key_of_run(wire::GroupId group, const wire::StreamId& stream, std::u
     return fmt::format("{}/{:016x}", key_of_stream(group, stream), first);
 }
 
+std::string key_of_failure(wire::GroupId group, const wire::StreamId& stream,
+                           std::uint64_t sequence) {
+    return fmt::format("{}:{:016x}", key_of_stream(group, stream), sequence);
+}
+
 /// The checksum has shown that the key is one of ours.
 template <typename Number>
 Number number_in_key(std::string_view key, std::size_t offset) {
@@ -67,6 +72,10 @@ void stored_fields(auto& coder, Of<StoredState> auto& state) {
     fields(coder, state.owner);
     coder.rest_list("job.spans", state.spans, kNoCountMax,
                     [&](auto& span) { fields(coder, span); });
+}
+
+void stored_fields(auto& coder, Of<wire::JobFailure> auto& failure) {
+    fields(coder, failure);
 }
 
 StoreRow row_with_fields(std::string key, const auto& value) {
@@ -118,6 +127,17 @@ KeyRange keys_of_state(wire::GroupId group, const wire::StreamId& stream) {
 
 KeyRange keys_of(wire::GroupId group, const wire::StreamId& stream, JobStream::Range sequences) {
     return {key_of_run(group, stream, sequences.first), key_of_run(group, stream, sequences.last)};
+}
+
+KeyRange keys_of_failures(wire::GroupId group, const wire::StreamId& stream,
+                          JobStream::Range sequences) {
+    return {key_of_failure(group, stream, sequences.first),
+            key_of_failure(group, stream, sequences.last)};
+}
+
+StoreRow row_of(const wire::JobFailure& failure) {
+    return row_with_fields(key_of_failure(failure.group, failure.stream, failure.sequence),
+                           failure);
 }
 
 StoreRow row_of(wire::GroupId group, const StoredDefinition& definition) {
@@ -172,6 +192,11 @@ void JobImage::add(const StoreRow& row) {
     } else if (row.key.size() == kStreamKeyBytes) {
         if (auto state = fields_in<StoredState>(row)) {
             stream().state = std::move(state);
+            return;
+        }
+    } else if (row.key.size() == kRunKeyBytes && row.key[kStreamKeyBytes] == ':') {
+        if (auto failure = fields_in<wire::JobFailure>(row)) {
+            stream().failures.push_back(*std::move(failure));
             return;
         }
     } else if (const auto run = run_in(row)) {

@@ -18,6 +18,7 @@
 //     GROUP                  the definition
 //     GROUP/STREAM           the state of a stream, as in a note
 //     GROUP/STREAM/FIRST     the jobs from this sequence on; events between them are finished
+//     GROUP/STREAM:SEQUENCE  the last failure of a parked job
 //
 // Each value begins with a checksum over key and content, and the number of its format.
 namespace grapevine::protocol {
@@ -60,7 +61,10 @@ struct StoredRun {
 [[nodiscard]] KeyRange keys_of_state(wire::GroupId group, const wire::StreamId& stream);
 [[nodiscard]] KeyRange keys_of(wire::GroupId group, const wire::StreamId& stream,
                                JobStream::Range sequences);
+[[nodiscard]] KeyRange keys_of_failures(wire::GroupId group, const wire::StreamId& stream,
+                                        JobStream::Range sequences = {0, UINT64_MAX});
 
+[[nodiscard]] StoreRow row_of(const wire::JobFailure& failure);
 [[nodiscard]] StoreRow row_of(wire::GroupId group, const StoredDefinition& definition);
 [[nodiscard]] StoreRow row_of(wire::GroupId group, const wire::StreamId& stream,
                               const StoredState& state);
@@ -74,6 +78,7 @@ struct JobImage {
     struct Stream {
         std::optional<StoredState> state;
         StoredJobs jobs;
+        std::vector<wire::JobFailure> failures;
     };
     struct Group {
         std::optional<StoredDefinition> definition;

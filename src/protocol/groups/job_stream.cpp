@@ -44,6 +44,7 @@ bool JobStream::add(std::uint64_t sequence, WallTime published_at, const BatchEn
     for (std::size_t* const sum : {&totals_.bytes, &bytes_, &unstored_bytes_})
         *sum += cost_of(event);
     ++unstored_count_;
+    count_parked_bytes(sequence, 1);
     cursor_ = std::min(cursor_, sequence);
     stored_before_ = std::min(stored_before_, sequence);
     return true;
@@ -70,6 +71,7 @@ void JobStream::note_stored(Range range) {
 std::map<std::uint64_t, JobStream::Job>::iterator JobStream::erase(
     std::map<std::uint64_t, Job>::iterator job) {
     const std::size_t cost = cost_of(job->second.event.front());
+    count_parked_bytes(job->first, -1);
     totals_.bytes -= cost;
     bytes_ -= cost;
     if (!job->second.is_stored) {
@@ -88,12 +90,15 @@ bool JobStream::skip(Range range) {
     if (const auto had = finished_at(range.first); had && had->last >= range.last) return false;
     ++version_;
     extend(range);
-    for (auto job = jobs_.lower_bound(range.first); job != jobs_.end() && job->first <= range.last;)
+    for (auto job = jobs_.lower_bound(range.first);
+         job != jobs_.end() && job->first <= range.last;) {
+        totals_.note_finished();
         job = erase(job);
+    }
     for (auto row = rows_.lower_bound(range.first);
          row != rows_.end() && row->first <= range.last;) {
-        count(row->second, -1);
-        ++totals_.finished;
+        count(row->first, row->second, -1);
+        totals_.note_finished();
         row = rows_.erase(row);
     }
     if (const auto before = finished_at(range.first - 1)) range.first = before->first;
@@ -110,20 +115,42 @@ bool JobStream::skip(Range range) {
 
 bool JobStream::merge(std::uint64_t sequence, const wire::JobRow& row) {
     if (finished_at(sequence)) return false;
+    wire::JobRow before;
     if (const wire::JobRow* const held = this->row(sequence)) {
         if (row <= *held) return false;
-        count(*held, -1);
+        before = *held;
+        count(sequence, before, -1);
     }
     ++version_;
     rows_[sequence] = row;
-    count(row, 1);
+    count(sequence, row, 1);
+    // A job that is already parked when we learn of it may have failed long ago.
+    if (before.failures == 0 && row.failures > 0 && !is_parked(row)) ++totals_.newly_failing;
+    if (!is_parked(before) && is_parked(row)) newly_parked_.push_back(sequence);
     extend({sequence, sequence});
     begun_ = std::max(begun_, sequence);
     return true;
 }
 
-void JobStream::count(const wire::JobRow& row, int change) {
+void JobStream::count_parked_bytes(std::uint64_t sequence, int change) {
+    const wire::JobRow* const held = parked_count_ > 0 ? row(sequence) : nullptr;
+    const Job* const copy =
+        held != nullptr && is_parked(*held) ? find_value(jobs_, sequence) : nullptr;
+    if (copy == nullptr) return;
+    for (std::size_t* const sum : {&totals_.parked_bytes, &parked_bytes_})
+        *sum += static_cast<std::size_t>(change) * cost_of(copy->event.front());
+}
+
+/// Call this while `row` is in `rows_`.
+void JobStream::count(std::uint64_t sequence, const wire::JobRow& row, int change) {
+    if (row.failures > 0) failed_count_ += static_cast<std::size_t>(change);
+    if (is_parked(row)) {
+        if (change > 0) ++parked_count_;
+        count_parked_bytes(sequence, change);
+        if (change < 0) --parked_count_;
+    }
     if (row.is_resting) return;
+    if (row.failures > 0) totals_.retries += static_cast<std::uint32_t>(change);
     for (auto* const load : {&load_, &totals_.load}) {
         std::uint32_t& held = (*load)[row.holder];
         held += static_cast<std::uint32_t>(change);
@@ -164,6 +191,11 @@ std::uint64_t JobStream::count_unfinished(Range range) const {
          each != finished_.end() && each->first <= range.last; ++each)
         count -= std::min(each->second, range.last) - each->first + 1;
     return count;
+}
+
+std::size_t JobStream::count_ranges_before(std::uint64_t sequence) const {
+    return static_cast<std::size_t>(
+        std::distance(finished_.begin(), finished_.upper_bound(sequence)));
 }
 
 std::uint64_t JobStream::next_to_begin() {
@@ -244,6 +276,9 @@ void JobStream::check_invariants() const {
     }
     assert(count == finished_count_);
     assert(unstored_count_ <= jobs_.size() && unstored_bytes_ <= bytes_);
+    assert(parked_count_ <= failed_count_ && failed_count_ <= rows_.size() &&
+           parked_bytes_ <= bytes_);
+    assert(parked_count_ > 0 || parked_bytes_ == 0);
 }
 
 }  // namespace grapevine::protocol

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/event_batch.hpp"
@@ -12,11 +13,27 @@
 
 namespace grapevine::protocol {
 
+/// A job with so many failures is *parked*: it is tried rarely, and its copy is outside the cache.
+inline constexpr std::uint32_t kParkingFailures = 5;
+
+/// Also true while the job is tried again.
+[[nodiscard]] constexpr bool is_parked(const wire::JobRow& row) {
+    return row.failures >= kParkingFailures;
+}
+
 /// The sums over all streams of one group.
 struct JobTotals {
     std::size_t bytes = 0;
     std::map<MemberId, std::uint32_t> load;  ///< By holder: the rows that do not rest.
-    std::uint64_t finished = 0;              ///< Begun jobs that were finished, on any host.
+    std::uint32_t retries = 0;               ///< The part of `load` that has failed before.
+    std::size_t parked_bytes = 0;            ///< The part of `bytes` of parked jobs.
+    std::uint64_t finished = 0;              ///< Rises when a job is finished, on any host.
+    std::uint64_t newly_failing = 0;         ///< The jobs that have begun to fail since then.
+
+    void note_finished() {
+        ++finished;
+        newly_failing = 0;
+    }
 };
 
 /// One publisher's jobs of one group: their state, which members merge, and the copies here.
@@ -65,11 +82,18 @@ public:
     /// Our disk has the jobs of this range.
     void note_stored(Range range);
 
+    /// Returns the jobs that were parked since the last call.
+    [[nodiscard]] std::vector<std::uint64_t> pop_newly_parked() {
+        return std::exchange(newly_parked_, {});
+    }
+
     /// The oldest job here without a row. Returns 0 if every job has a row.
     [[nodiscard]] std::uint64_t next_to_begin();
     /// The oldest job here that our disk lacks. Returns 0 if there is none.
     [[nodiscard]] std::uint64_t first_unstored() const;
     [[nodiscard]] std::uint64_t count_unfinished(Range range) const;
+    /// The finished ranges that `spans` would have if this job were finished.
+    [[nodiscard]] std::size_t count_ranges_before(std::uint64_t sequence) const;
     /// The first event from this one on that is not finished.
     [[nodiscard]] std::uint64_t unfinished_from(std::uint64_t sequence) const;
     /// The finished events around this one.
@@ -94,12 +118,17 @@ public:
     /// Rises with each change of the state.
     [[nodiscard]] std::uint64_t version() const { return version_; }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
+    /// The rows with failures, of which the parked ones are a part.
+    [[nodiscard]] std::size_t failed_count() const { return failed_count_; }
+    [[nodiscard]] std::size_t parked_count() const { return parked_count_; }
+    [[nodiscard]] std::size_t parked_bytes() const { return parked_bytes_; }
     [[nodiscard]] std::size_t unstored_bytes() const { return unstored_bytes_; }
     [[nodiscard]] std::size_t unstored_count() const { return unstored_count_; }
     void check_invariants() const;
 
 private:
-    void count(const wire::JobRow& row, int change);
+    void count(std::uint64_t sequence, const wire::JobRow& row, int change);
+    void count_parked_bytes(std::uint64_t sequence, int change);
     std::map<std::uint64_t, Job>::iterator erase(std::map<std::uint64_t, Job>::iterator job);
 
     JobTotals& totals_;
@@ -116,6 +145,10 @@ private:
     std::size_t bytes_ = 0;
     std::size_t unstored_bytes_ = 0;
     std::size_t unstored_count_ = 0;
+    std::size_t failed_count_ = 0;
+    std::size_t parked_count_ = 0;
+    std::size_t parked_bytes_ = 0;
+    std::vector<std::uint64_t> newly_parked_;
     // These two spare searches the walk over all copies.
     mutable std::uint64_t stored_before_ = 0;  ///< Our disk has the jobs here before it.
     mutable std::uint64_t filled_before_ = 0;  ///< There is no hole before it.

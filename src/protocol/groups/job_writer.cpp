@@ -14,14 +14,28 @@ constexpr Duration kSaveInterval = 2 * kGroupRound;
 constexpr Duration kReviewInterval = std::chrono::seconds(5);
 /// The jobs of one stream in one commit. Encoding them takes a few milliseconds.
 constexpr std::size_t kCommitBytes = std::size_t{2} << 20U;
+/// The failures of one stream in one commit: about a megabyte at most.
+constexpr std::size_t kCommitFailures = 2048;
+
+std::vector<wire::JobFailure> unstored_failures(const GroupStream& stream, std::size_t count_max) {
+    return stream.failures.unstored(stream.stored.is_empty() ? 0 : count_max);
+}
 
 }  // namespace
 
 void JobWriter::restore(Instant now, JobImage::Group image) {
     definition_ = std::move(image.definition);
     for (auto& [id, stored] : image.streams) {
+        if (!stored.state && stored.jobs.is_empty()) {
+            context_.disk.erase(keys_of_failures(terms_.id, id));
+            continue;
+        }
         GroupStream& stream = streams_.open(now, id);
         stream.is_restored = true;
+        for (const wire::JobFailure& failure : stored.failures) {
+            stream.failures.merge(failure);
+            stream.failures.note_stored(failure);
+        }
         stream.stored = std::move(stored.jobs);
         for (const auto& [first, extent] : stream.stored.extents())
             stream.state.extend(extent.range);
@@ -69,7 +83,8 @@ void JobWriter::note_jobs(Instant now, const GroupStream& stream) {
 
 void JobWriter::request_state(const GroupStream& stream) {
     Progress& progress = progress_[stream.id];
-    if (progress.saved == revision_of(stream) && stream.stored.finished(stream.state).empty())
+    if (progress.saved == revision_of(stream) && stream.stored.finished(stream.state).empty() &&
+        unstored_failures(stream, 1).empty())
         return;
     progress.is_state_due = true;
     due_.insert(stream.id);
@@ -81,7 +96,8 @@ void JobWriter::save_now() {
         // Our own jobs can finish before their commit. Other members still retain those events.
         const bool is_flushed =
             stream.is_published_here && context_.disk.settings().ack == JobSettings::Ack::disk;
-        if (is_flushed || !stream.stored.is_empty()) request_state(stream);
+        if (is_flushed || !stream.stored.is_empty() || stream.failures.has_stored())
+            request_state(stream);
     }
 }
 
@@ -131,6 +147,7 @@ void JobWriter::plan(Instant now, CommitJobs& commit) {
         planned.erased = stream->stored.finished(stream->state);
         for (const JobStream::Range& range : planned.erased)
             commit.erased.push_back(keys_of(terms_.id, id, range));
+        plan_failures(*stream, commit, planned);
     }
     // The shared map is written lazily, and can be wiped.
     const StoredDefinition definition{terms_.text(), terms_.defined_at, terms_.is_established};
@@ -176,6 +193,20 @@ void JobWriter::plan_jobs(Instant now, const GroupStream& stream, CommitJobs& co
     end_run();
 }
 
+void JobWriter::plan_failures(const GroupStream& stream, CommitJobs& commit,
+                              Planned& planned) const {
+    planned.erased_failures = stream.failures.obsolete(stream.state);
+    for (const JobStream::Range& range : planned.erased_failures)
+        commit.erased.push_back(keys_of_failures(terms_.id, stream.id, range));
+    planned.failures = unstored_failures(stream, kCommitFailures);
+    // Its erasure could otherwise wait for a change of the state that never comes.
+    std::erase_if(planned.failures, [&](const wire::JobFailure& failure) {
+        return stream.state.finished_at(failure.sequence).has_value();
+    });
+    for (const wire::JobFailure& failure : planned.failures)
+        commit.written.push_back(row_of(failure));
+}
+
 void JobWriter::committed(Instant now, bool is_written) {
     if (!is_written && !planned_.empty()) definition_.reset();
     for (const Planned& planned : std::exchange(planned_, {})) {
@@ -198,6 +229,9 @@ void JobWriter::apply(GroupStream& stream, const Planned& planned) {
     JobStream& state = stream.state;
     if (planned.state) progress_[stream.id].saved = planned.state;
     for (const JobStream::Range& range : planned.erased) stream.stored.erase(range);
+    for (const JobStream::Range& range : planned.erased_failures)
+        stream.failures.note_erased(range);
+    for (const wire::JobFailure& failure : planned.failures) stream.failures.note_stored(failure);
     for (const StoredJobs::Extent& row : planned.written) {
         stream.stored.add(row);
         state.note_stored(row.range);
@@ -267,8 +301,11 @@ void JobWriter::record_ended_streams(Instant now) {
         }
         const bool is_obsolete =
             stream == nullptr || (is_idle && progress.recorded == revision_of(*stream));
-        if (is_obsolete && std::exchange(progress.saved, std::nullopt))
+        if (is_obsolete && std::exchange(progress.saved, std::nullopt)) {
             context_.disk.erase(keys_of_state(terms_.id, id));
+            if (stream == nullptr || stream->failures.has_stored())
+                context_.disk.erase(keys_of_failures(terms_.id, id));
+        }
         each = stream == nullptr ? progress_.erase(each) : std::next(each);
     }
 }

@@ -18,6 +18,7 @@ namespace grapevine::protocol {
 ///     a job that we publish            at once; with `Ack::memory`, as a standby's
 ///     a job of which we are a standby  within a second if unfinished; at once if it is awaited
 ///     the state of a stream            twice a second while it changes, if we have its jobs
+///     the failures of parked jobs      with the state
 ///     the state of all streams         at a clean stop
 ///
 /// Only finished jobs are erased, in the commit of the state that says so. The state is erased when
@@ -71,6 +72,8 @@ private:
         std::vector<StoredJobs::Extent> written{};
         std::vector<JobStream::Range> erased{};
         std::optional<Revision> state{};
+        std::vector<wire::JobFailure> failures{};
+        std::vector<JobStream::Range> erased_failures{};
     };
 
     [[nodiscard]] static Revision revision_of(const GroupStream& stream) {
@@ -80,6 +83,7 @@ private:
     [[nodiscard]] bool has_due_jobs(Instant now, const GroupStream& stream);
     void request_state(const GroupStream& stream);
     void plan_jobs(Instant now, const GroupStream& stream, CommitJobs& commit, Planned& planned);
+    void plan_failures(const GroupStream& stream, CommitJobs& commit, Planned& planned) const;
     void apply(GroupStream& stream, const Planned& planned);
     void confirm(const GroupStream& stream);
     void record_ended_streams(Instant now);

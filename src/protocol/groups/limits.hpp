@@ -29,6 +29,15 @@ inline constexpr std::size_t kGroupWorkersMax = 1024;
 /// Jobs that a host queues beyond its slots.
 /// At the limit: its workers wait for the next note.
 inline constexpr std::size_t kQueuedJobsMax = 512;
+/// Failed jobs of one group and publisher. Each is about 20 bytes of the state that hosts exchange.
+/// At the limit: the publisher's later jobs wait. If so many are parked, the group pages.
+inline constexpr std::size_t kParkedJobsMax = 8192;
+/// Finished ranges before a job that a person deletes. Each gap between two jobs is one.
+/// At the limit: refused.
+inline constexpr std::size_t kRangesBeforeDeletionMax = 12'000;
+/// Copies of one job that run at once, because all but one are overdue.
+/// At the limit: the job waits until one of them ends.
+inline constexpr std::size_t kJobCopiesMax = 2;
 /// Streams of which a group remembers which jobs are finished.
 /// At the limit: the one that was finished first is forgotten.
 inline constexpr std::size_t kJobStreamsMax = 4096;

@@ -9,8 +9,13 @@ namespace grapevine::protocol {
 void Standbys::read_members() const {
     lasting_.clear();
     ephemeral_.clear();
+    all_store_jobs_ = true;
     membership_.for_each([&](const Member& member) {
-        if (!member.is_present() || member.record->protocol_max < wire::kStoredJobsProtocol) return;
+        if (!member.is_present()) return;
+        if (member.record->protocol_max < wire::kStoredJobsProtocol) {
+            all_store_jobs_ = false;
+            return;
+        }
         const std::string* const disk = records_.value(member.record->member, kDiskKey);
         if (disk == nullptr) {
             lasting_.push_back(member.record->member);
@@ -49,6 +54,11 @@ MemberId Standbys::first_alive() const {
         return found == kNobody;
     });
     return found;
+}
+
+bool Standbys::all_store_jobs() const {
+    if (!is_valid_) read_members();
+    return all_store_jobs_;
 }
 
 bool Standbys::stores_jobs(MemberId member) const {

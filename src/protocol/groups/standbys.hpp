@@ -29,6 +29,8 @@ public:
     [[nodiscard]] MemberId first_alive() const;
     /// Whether this member is a peer that knows the sections about stored jobs.
     [[nodiscard]] bool stores_jobs(MemberId member) const;
+    /// Whether all present members do.
+    [[nodiscard]] bool all_store_jobs() const;
 
 private:
     /// Calls `visit` with the candidates in their order, until it returns false.
@@ -39,6 +41,7 @@ private:
     const Records& records_;
     mutable std::vector<MemberId> lasting_;  ///< Sorted, as is the next one.
     mutable std::vector<MemberId> ephemeral_;
+    mutable bool all_store_jobs_ = true;
     mutable bool is_valid_ = false;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/groups/limits.hpp"
 #include "wire/size.hpp"
 
 namespace grapevine::protocol {
@@ -49,18 +50,23 @@ void StateExchange::settle(Instant now) {
     }
 }
 
-void StateExchange::send_whole(Instant now, MemberId to, const GroupStream& stream,
+void StateExchange::send_state(Instant now, MemberId to, const GroupStream& stream, Extent extent,
                                bool wants_reply) {
+    // Pages are not filled to the last byte.
+    constexpr std::size_t kNoteBytes = (kJobPagesMax - 4) * kSpanBytes;
+    const SpanSelector::Selection selection = stream.selector.select(
+        stream.state, {kNoteBytes, extent == Extent::whole ? kNoteBytes : kSpanBytes}, random_);
+    const std::size_t pages = selection.is_whole ? 1 : extent == Extent::whole ? kJobPagesMax : 0;
     const bool is_waiting = ownership_.acting_owner(now, stream) == self_ &&
                             !ownership_.may_begin(now, stream) && !stream.takeover.has_state_of(to);
     const bool lacks_jobs = stream.lacks_jobs();
     send(now, to,
          {.stream = stream.id,
-          .pages = 1,
+          .pages = static_cast<std::uint8_t>(pages),
           .rows_of_receiver = count_rows_of(stream, to),
           .wants_reply = wants_reply,
           .is_ready = !lacks_jobs && !is_waiting},
-         stream.state.spans());
+         selection.spans);
     if (stream.has_jobs() && (!lacks_jobs || !stream.stored.is_empty())) send_backlog(to, stream);
 }
 
@@ -72,7 +78,7 @@ void StateExchange::send_backlog(MemberId to, const GroupStream& stream) {
                                              backlog.oldest.value_or(WallTime())});
 }
 
-/// Completes `head`, and divides the spans into pages.
+/// Completes `head`, and divides the spans into at least `head.pages` pages.
 void StateExchange::send(Instant now, MemberId to, wire::JobNote head,
                          const std::vector<wire::JobSpan>& spans) {
     if (!hosts_.is_peer(to)) return;
@@ -94,13 +100,14 @@ void StateExchange::send(Instant now, MemberId to, wire::JobNote head,
         bytes += size;
         if (bytes > kSpanBytes) {
             if (pages.size() == kJobPagesMax) break;
-            pages.back().wants_reply = false;
             pages.push_back(head);
             bytes = size;
         }
         pages.back().spans.push_back(span);
     }
+    if (pages.size() < head.pages) pages.resize(head.pages, head);
     for (std::size_t index = 0; index < pages.size(); ++index) {
+        if (index + 1 < pages.size()) pages[index].wants_reply = false;
         if (head.pages > 0) {
             pages[index].page = static_cast<std::uint8_t>(index);
             pages[index].pages = static_cast<std::uint8_t>(pages.size());
@@ -110,12 +117,18 @@ void StateExchange::send(Instant now, MemberId to, wire::JobNote head,
 }
 
 void StateExchange::exchange(Instant now, GroupStream& stream) {
+    stream.selector.advance(stream.state);
     const MemberId owner = ownership_.acting_owner(now, stream);
+    const bool needs_whole = now < context_.start.settled_at ||
+                             ownership_.is_outdated(now, stream) ||
+                             (owner == self_ && !ownership_.may_begin(now, stream));
+    if (owner != self_) stream.takeover.reset();
+    if (!needs_whole && stream.selector.is_idle(stream.state)) return;
     const std::vector<MemberId> standbys = context_.standbys.of(stream.id.publisher);
     std::set<MemberId> partners;
-    if (owner != self_ || now < context_.start.settled_at || ownership_.is_outdated(now, stream)) {
+    if (now < context_.start.settled_at || ownership_.is_outdated(now, stream)) {
         stream.takeover.reset();
-    } else if (!ownership_.may_begin(now, stream)) {
+    } else if (needs_whole) {
         std::vector<MemberId> witnesses = hosts_.witnesses();
         witnesses.insert(witnesses.end(), standbys.begin(), standbys.end());
         witnesses.push_back(stream.id.publisher);
@@ -134,7 +147,8 @@ void StateExchange::exchange(Instant now, GroupStream& stream) {
     }
     for (const MemberId member : context_.membership.pick(random_, 1)) partners.insert(member);
     for (const MemberId member : partners) {
-        if (hosts_.is_peer(member)) send_whole(now, member, stream, true);
+        if (hosts_.is_peer(member))
+            send_state(now, member, stream, needs_whole ? Extent::whole : Extent::selection, true);
     }
 }
 
@@ -156,9 +170,8 @@ void StateExchange::merge(Instant now, const wire::JobNote& note) {
             continue;
         }
         for (std::uint64_t at = span.first; at <= span.last; ++at) {
-            // Two owners in a partition can each begin kBegunJobsMax. Only a faulty member has
-            // more.
-            const bool has_room = stream.state.rows().size() < 4 * kBegunJobsMax;
+            // Two owners in a partition can each reach the limits. Only a faulty member has more.
+            const bool has_room = stream.state.rows().size() < 2 * (kBegunJobsMax + kParkedJobsMax);
             if (!has_room && stream.state.row(at) == nullptr) continue;
             if (!stream.state.merge(at, span.row)) continue;
             is_changed = true;
@@ -181,7 +194,8 @@ void StateExchange::handle(Instant now, MemberId from, const wire::JobNote& note
             count_rows_of(stream, self_) == note.rows_of_receiver)
             handed_over_.insert(stream.id);
     }
-    if (note.wants_reply) send_whole(now, from, stream, false);
+    if (note.wants_reply)
+        send_state(now, from, stream, note.pages > 0 ? Extent::whole : Extent::selection, false);
 }
 
 // -- Stopping --
@@ -190,12 +204,12 @@ void StateExchange::pass_ownership(Instant now, GroupStream& stream, MemberId su
     if (ownership_.acting_owner(now, stream) != self_) return;
     stream.owner = {stream.owner.turn + 1, successor};
     handed_over_.erase(stream.id);
-    send_whole(now, successor, stream, true);
+    send_state(now, successor, stream, Extent::whole, true);
 }
 
 void StateExchange::ask_successor(Instant now, const GroupStream& stream) {
     if (!handed_over_.contains(stream.id))
-        send_whole(now, ownership_.successor(now, stream), stream, true);
+        send_state(now, ownership_.successor(now, stream), stream, Extent::whole, true);
 }
 
 bool StateExchange::is_handed_over(Instant now) const {

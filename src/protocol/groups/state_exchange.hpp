@@ -14,7 +14,8 @@ namespace grapevine::protocol {
 ///
 /// A change goes to the owner and to the new holder at once. In each round, a member exchanges the
 /// whole state of each open stream with the owner and with a random member. The owner exchanges it
-/// with the holders and the standbys.
+/// with the holders and the standbys. Of a large state, that is only a selection
+/// (span_selector.hpp), unless a host starts, stops or takes the stream over.
 class StateExchange {
 public:
     StateExchange(const GroupContext& context, const GroupTerms& terms, GroupStreams& streams,
@@ -44,10 +45,13 @@ public:
     [[nodiscard]] Instant deadline() const { return unsent_.empty() ? kNever : next_note_; }
 
 private:
+    enum class Extent : std::uint8_t { selection, whole };
+
     void merge(Instant now, const wire::JobNote& note);
     void send(Instant now, MemberId to, wire::JobNote head,
               const std::vector<wire::JobSpan>& spans);
-    void send_whole(Instant now, MemberId to, const GroupStream& stream, bool wants_reply);
+    void send_state(Instant now, MemberId to, const GroupStream& stream, Extent extent,
+                    bool wants_reply);
     void send_backlog(MemberId to, const GroupStream& stream);
 
     const GroupContext& context_;

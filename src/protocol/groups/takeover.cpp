@@ -1,11 +1,15 @@
 #include "protocol/groups/takeover.hpp"
 
 #include "protocol/find.hpp"
+#include "wire/limits.hpp"
 
 namespace grapevine::protocol {
 
 void Takeover::handle(MemberId from, const wire::JobNote& note) {
-    if (note.pages == 0 || is_complete_ || (begun_at_ == kNever && !note.is_leaving)) return;
+    // A note with all pages lacks parts of the state, which further rounds bring.
+    if (note.pages == 0 || note.pages == kJobPagesMax || is_complete_ ||
+        (begun_at_ == kNever && !note.is_leaving))
+        return;
     std::uint8_t& next = next_pages_[from];
     if (next != kWhole)
         next = static_cast<std::uint8_t>(note.page == 0 || note.page == next ? note.page + 1 : 0);

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "base/strong.hpp"
@@ -27,6 +27,12 @@ public:
         WorkerId worker;
         Instant since{};
         Instant deadline = kNever;
+        bool runs_apart = false;  ///< The job may be one that ends its worker.
+    };
+    /// A job that a worker still runs after its timeout.
+    struct Overdue {
+        WorkerId worker;
+        Instant since{};
     };
 
     /// Adds a worker, or changes its options.
@@ -34,29 +40,36 @@ public:
     /// Returns the jobs that it had, whose leases end.
     std::vector<EventKey> remove(WorkerId worker);
     /// Replaces an earlier lease of the job.
-    void lease(Instant now, const EventKey& job, WorkerId worker);
+    void lease(Instant now, const EventKey& job, WorkerId worker, bool runs_apart);
     void await_claim(Instant now, const EventKey& job, Instant deadline) {
         leases_.try_emplace(job, Lease{{}, now, deadline});
     }
     /// Frees the slot. Returns false if the job had timed out, or was not at this worker.
-    bool answer(Instant now, WorkerId worker, const EventKey& job);
-    /// Ends the leases whose time is over, and returns their jobs. Their slots stay taken.
-    std::vector<EventKey> expire(Instant now);
+    bool answer(Instant now, WorkerId worker, const EventKey& job, bool is_done);
+    /// Ends the leases whose time is over, and returns them. Their slots stay taken.
+    std::map<EventKey, Lease> expire(Instant now);
 
     /// A worker with a free slot. Workers take turns.
-    [[nodiscard]] std::optional<WorkerId> pick_free();
+    [[nodiscard]] std::optional<WorkerId> pick_free(
+        const std::function<bool(WorkerId)>& is_suitable = {});
+    /// False if the worker has a copy of the job, or if both it and one of its jobs must run apart.
+    [[nodiscard]] bool may_take(WorkerId worker, const EventKey& job, bool runs_apart) const;
+    /// Whether a worker other than this one has a slot that is not overdue.
+    [[nodiscard]] bool has_other(WorkerId worker) const;
     [[nodiscard]] std::size_t count() const { return workers_.size(); }
     [[nodiscard]] std::uint32_t slots() const;
-    /// The slots that are not overdue, and as many more as the workers finish in 20 ms. So fast
+    /// The slots that are not overdue, and as many more as the workers complete in 20 ms. So fast
     /// workers never wait for a round trip, and no job waits behind a slow one.
     [[nodiscard]] std::uint32_t room(Instant now) const;
     [[nodiscard]] const std::map<EventKey, Lease>& leases() const { return leases_; }
+    [[nodiscard]] const std::multimap<EventKey, Overdue>& overdue() const { return overdue_; }
 
 private:
     struct Worker {
         Options options;
         std::uint32_t leased = 0;
-        std::multiset<EventKey> overdue;
+        std::uint32_t overdue = 0;
+        std::uint32_t apart = 0;  ///< The part of `leased` that runs apart.
     };
     /// Many round trips and pauses between notes, also on a busy host.
     static constexpr Duration kQueueTime = std::chrono::milliseconds(20);
@@ -65,6 +78,7 @@ private:
 
     std::map<WorkerId, Worker> workers_;
     std::map<EventKey, Lease> leases_;
+    std::multimap<EventKey, Overdue> overdue_;
     WorkerId last_picked_;
     Instant counting_since_{};
     std::uint32_t answers_ = 0;

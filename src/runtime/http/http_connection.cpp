@@ -177,6 +177,8 @@ void HttpConnection::on_timer() {
             return close_now();
         case Phase::replying:
         case Phase::streaming:
+            if (phase_ == Phase::streaming && is_busy_ && is_busy_())
+                return enter(phase_, server_->options.write_timeout);
             ++server_->counters.timed_out_writing;
             has_timed_out_ = true;
             transport_->abort();

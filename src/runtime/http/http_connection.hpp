@@ -54,6 +54,9 @@ public:
     [[nodiscard]] std::size_t pending_bytes() const override;
     void on_drained(Loop::Task task) override;
     void on_closed(Loop::Task task) override;
+    void excuse_reader_while(std::function<bool()> is_busy) override {
+        is_busy_ = std::move(is_busy);
+    }
     void close() override;
     [[nodiscard]] bool is_open() const override { return phase_ == Phase::streaming; }
     [[nodiscard]] bool has_timed_out() const override { return has_timed_out_; }
@@ -135,6 +138,7 @@ private:
     SharedTask on_drained_;
     Loop::Task on_closed_;
     Loop::Task on_abandoned_;
+    std::function<bool()> is_busy_;
     // The stream ended, or never began, and its writer did not close it.
     bool was_stream_cut_ = false;
     bool has_timed_out_ = false;

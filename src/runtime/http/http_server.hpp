@@ -42,6 +42,9 @@ public:
     /// after `close`. Posted at once if that has already happened.
     virtual void on_closed(Loop::Task task) = 0;
 
+    /// While `is_busy` returns true, `HttpServerOptions::write_timeout` begins again at its end.
+    virtual void excuse_reader_while(std::function<bool()> is_busy) = 0;
+
     /// Ends the body after the waiting data.
     virtual void close() = 0;
     [[nodiscard]] virtual bool is_open() const = 0;

@@ -90,6 +90,23 @@ TEST(HttpStream, a_reader_that_takes_nothing_is_cut_off_and_counted) {
     EXPECT_EQ(end.streams_open, 0U);
 }
 
+TEST(HttpStream, a_busy_reader_is_cut_off_only_when_its_excuse_has_ended) {
+    HttpServerOptions options = on_loopback();
+    options.write_timeout = 50ms;
+    int questions = 0;
+    TestServer server(std::move(options));
+    RawClient client(server.bound(), 4096);
+    client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
+    server.wait_for([](const HttpCounters& counters) { return counters.streams_open == 1; });
+    const auto stream = server.last_stream();
+    server.on_loop<bool>([&] {
+        stream->excuse_reader_while([&] { return ++questions < 3; });
+        return stream->write(std::string(20'000'000, 'x'));
+    });
+    server.wait_for([&](const HttpCounters&) { return server.streams_closed == 1; });
+    EXPECT_EQ(server.on_loop<int>([&] { return questions; }), 3);
+}
+
 TEST(HttpStream, a_silent_stream_is_not_timed_out) {
     HttpServerOptions options = on_loopback();
     options.write_timeout = 30ms;

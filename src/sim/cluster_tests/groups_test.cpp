@@ -140,19 +140,6 @@ TEST_F(WorkerGroups, a_job_that_times_out_goes_to_another_host_and_keeps_its_slo
     for (JobNumber job = 0; job <= 10; ++job) EXPECT_NE(groups.fate(job).last_host, stuck);
 }
 
-TEST_F(WorkerGroups, a_failing_job_rests_longer_each_time_and_holds_up_no_other) {
-    groups.hire(1, {.fails = [](JobNumber job, std::uint32_t) { return job == 0; }});
-    publish(20);
-    world.run_for(3s);
-    EXPECT_EQ(groups.count_unfinished(), 1U);
-    world.run_for(37s);
-    EXPECT_EQ(groups.fate(0).begun, 6U) << "after 0, 1, 3, 7, 15 and 31 seconds";
-    EXPECT_EQ(view(2).failing, 1U);
-    EXPECT_EQ(conditions(2), Texts{});
-    world.run_for(8min);
-    EXPECT_EQ(conditions(2), Texts{"group_job_failing warning"});
-}
-
 TEST_F(WorkerGroupsWithBacklog, later_jobs_wait_while_the_limit_of_jobs_has_begun) {
     groups.hire(1, {.slots = kBegunJobsMax + 1, .job_time = 4s});
     for (std::size_t job = 0; job <= kBegunJobsMax; ++job) {
@@ -298,6 +285,9 @@ TEST_F(WorkerGroups, nonsense_of_a_member_breaks_no_invariant) {
         send(wire::JobBacklog{.jobs = random.below(1000), .bytes = random.next()});
         send(wire::JobStored{.first = 1 + random.below(9), .last = 9, .is_request = true});
         send(wire::JobRequest{.first = 1 + random.below(100), .last = 200, .offset = 1800});
+        send(wire::JobFailure{.sequence = 1 + random.below(60), .failures = UINT32_MAX});
+        send(wire::JobFailureRequest{.sequences = {1 + random.below(60)}});
+        send(wire::JobOverdue{.sequences = {1 + random.below(60), 1 + random.below(60)}});
         world.run_for(10ms);
     }
     EXPECT_EQ(violations_of(world), "");

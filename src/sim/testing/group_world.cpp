@@ -64,7 +64,7 @@ void GroupWorld::serve(std::size_t number) {
 
 void GroupWorld::connect(Worker& worker) {
     std::vector<protocol::EventKey> claimed = worker.done;
-    claimed.insert(claimed.end(), worker.failed.begin(), worker.failed.end());
+    for (const protocol::FailedJob& job : worker.failed) claimed.push_back(job.id);
     for (const auto& [id, job] : worker.running) claimed.push_back(id);
     const auto put = with_groups(world, worker.host, [&](protocol::Groups& groups, Instant now) {
         return groups.put_worker(
@@ -130,15 +130,26 @@ void GroupWorld::begin(HostIndex host, const protocol::Assignment& assignment) {
     const bool fails = program.fails && program.fails(job, assignment.attempt);
     fate = {fate.begun + 1, fate.done,    assignment.attempt,       host,
             world.now(),    fate.done_at, hangs && program.timeout, fate.excuses,
-            fate.was_split};
+            fate.was_split, assignment.id};
     worker->running[assignment.id] = job;
     if (hangs) return;
     const auto number = static_cast<std::size_t>(worker - workers_.begin());
-    world.at(world.now() + program.job_time, [this, number, id = assignment.id, job, fails] {
+    const Duration time =
+        fails ? program.failure_time.value_or(program.job_time) : program.job_time;
+    world.at(world.now() + time, [this, number, id = assignment.id, job, fails] {
         Worker& busy = workers_[number];
         if (busy.has_ended) return;
+        if (busy.program.kills && busy.program.kills(job)) {
+            kill(number);
+            hire(busy.host, busy.program);
+            return;
+        }
         busy.running.erase(id);
-        (fails ? busy.failed : busy.done).push_back(id);
+        if (fails) {
+            busy.failed.push_back({id, fmt::format("job {} is broken", job)});
+        } else {
+            busy.done.push_back(id);
+        }
         Fate& ended = fates_[busy.program.group][job];
         if (fails) allow_start(ended);
         if (!fails && ended.done++ == 0) ended.done_at = world.now();
@@ -170,6 +181,20 @@ void GroupWorld::retire(HostIndex host) {
 
 void GroupWorld::note_deletion() {
     for (; deleted_before_ < published_at_.size(); ++deleted_before_) lost_.insert(deleted_before_);
+}
+
+void GroupWorld::erase(HostIndex host, JobNumber job) {
+    lost_.insert(job);
+    with_groups(world, host, [&](protocol::Groups& groups, Instant now) {
+        groups.at(groups.all().begin()->first).dispatcher().finish(now, fate(job).id);
+        return true;
+    });
+}
+
+bool GroupWorld::retry(HostIndex host, JobNumber job) {
+    return with_groups(world, host, [&](protocol::Groups& groups, Instant now) {
+        return groups.at(groups.all().begin()->first).dispatcher().retry_now(now, fate(job).id);
+    });
 }
 
 GroupWorld::JobNumber GroupWorld::publish(HostIndex host, std::size_t bytes) {
@@ -319,7 +344,11 @@ std::string GroupWorld::finish(Duration limit) {
                 return fmt::format("host {} keeps jobs", host);
         }
         for (const auto& [id, stored] : JobStore::load(world.disk(host)).groups) {
-            if (stored.has_jobs()) return fmt::format("the disk of host {} keeps jobs", host);
+            const auto has_failures = [](const auto& each) {
+                return !each.second.failures.empty();
+            };
+            if (stored.has_jobs() || std::ranges::any_of(stored.streams, has_failures))
+                return fmt::format("the disk of host {} keeps jobs", host);
         }
     }
     return finding_ + violations_of(world);
@@ -428,13 +457,14 @@ public:
         world_.run_until([&] { return world_.has_converged(); }, std::chrono::seconds(90));
         world_.run_for(milliseconds(2000 + random_.below(2000)));
     }
-    std::string finish() {
+    std::string finish(Duration limit = std::chrono::seconds(120)) {
         is_flowing_ = false;
-        return groups.finish();
+        return groups.finish(limit);
     }
 
     GroupWorld groups;
     bool has_failures = true;
+    GroupWorld::JobNumber broken_before = 0;  ///< Every second job before this one always fails.
 
 private:
     static WorldConfig config_of(std::uint64_t seed, std::size_t retention_bytes) {
@@ -454,11 +484,17 @@ private:
     }
     void staff(HostIndex host) {
         const auto fails = [this](GroupWorld::JobNumber job, std::uint32_t attempt) {
-            return has_failures && job % 37 == 0 && attempt < 3;
+            return (has_failures && job % 37 == 0 && attempt < 3) ||
+                   (job < broken_before && job % 2 == 1);
         };
         const auto slots = static_cast<std::uint32_t>(1 + random_.below(3));
         staff_[host] = {
-            groups.hire(host, {.slots = slots, .job_time = milliseconds(150), .fails = fails}),
+            groups.hire(
+                host, {.slots = slots,
+                       .job_time = milliseconds(150),
+                       .fails = fails,
+                       .failure_time = broken_before > 0 ? std::optional<Duration>(milliseconds(1))
+                                                         : std::nullopt}),
             groups.hire(host, {.group = "auditors", .job_time = milliseconds(2)})};
     }
     void dismiss(HostIndex host) {
@@ -524,6 +560,42 @@ std::string groups_on_bad_disks(std::uint64_t seed) {
         }
     }
     return weather.finish();
+}
+
+std::string parked_jobs_in_weather(std::uint64_t seed) {
+    Weather weather(seed);
+    World& world = weather.groups.world;
+    if (world.config().network.loss > 0) weather.groups.spread_time = std::chrono::seconds(2);
+    weather.broken_before = 300;
+    if (!weather.start()) return "the hosts do not converge";
+    weather.pause();
+    while (weather.groups.publish(0) < weather.broken_before) world.run_for(milliseconds(1));
+    world.run_for(std::chrono::seconds(40));
+    for (int fault = 0; fault < 5; ++fault) {
+        weather.pause();
+        if (world.random().chance(0.25)) {
+            weather.disk_fault();
+        } else {
+            world.random().chance(0.3) ? weather.harsh_fault() : weather.mild_fault();
+        }
+    }
+    weather.pause();
+    weather.broken_before = 0;
+    return weather.finish(std::chrono::minutes(13));
+}
+
+std::string outage_of_a_provider(std::uint64_t seed) {
+    GroupWorld groups(world_config(3, protocol::Profile::lan, seed));
+    World& world = groups.world;
+    if (!start_and_converge(world)) return "the hosts do not converge";
+    bool is_down = true;
+    for (const HostIndex host : {1U, 2U})
+        groups.hire(host, {.slots = 4, .fails = [&](auto, auto) { return is_down; }});
+    for (int job = 0; job < 20; ++job) groups.publish(0);
+    world.run_for(std::chrono::minutes(15));
+    is_down = false;
+    groups.publish(0);
+    return groups.finish(std::chrono::seconds(3));
 }
 
 std::string replaced_hosts(std::uint64_t seed) {

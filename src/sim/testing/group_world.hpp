@@ -28,6 +28,10 @@ public:
         /// Which attempts fail, and which never end.
         std::function<bool(JobNumber job, std::uint32_t attempt)> fails{};
         std::function<bool(JobNumber job, std::uint32_t attempt)> hangs{};
+        /// Which jobs end their worker in the place of an answer. A new one starts at once.
+        std::function<bool(JobNumber job)> kills{};
+        /// The time of a failing attempt, if it differs.
+        std::optional<Duration> failure_time{};
     };
     /// What has become of one job in one group.
     struct Fate {
@@ -40,6 +44,7 @@ public:
         bool may_begin = true;
         std::uint32_t excuses = 0;  ///< Each long partition allows one further start.
         bool was_split = false;
+        protocol::EventKey id{};
     };
     static constexpr const char* kPattern = "order.*";
 
@@ -57,6 +62,10 @@ public:
     void retire(HostIndex host);
     /// All jobs so far were deleted, so none of them may begin.
     void note_deletion();
+    /// A person deletes a job that has begun.
+    void erase(HostIndex host, JobNumber job);
+    /// A person ends the back-off of a job that has begun. Returns false if it has none.
+    bool retry(HostIndex host, JobNumber job);
 
     /// Publishes one event that is a job of each group, and one that matches no group. A job that
     /// is refused is not owed.
@@ -95,7 +104,7 @@ private:
         protocol::WorkerId id{};  ///< 0 without a connection.
         std::map<protocol::EventKey, JobNumber> running{};
         std::vector<protocol::EventKey> done{};  ///< Answers that no daemon has confirmed.
-        std::vector<protocol::EventKey> failed{};
+        std::vector<protocol::FailedJob> failed{};
         bool is_closing = false;
         bool has_ended = false;
     };
@@ -141,6 +150,11 @@ std::string restarts_with_a_backlog(std::uint64_t seed);
 std::string replaced_hosts(std::uint64_t seed);
 /// The publisher's daemon crashes and returns, while its jobs run on other hosts.
 std::string owner_restarts(std::uint64_t seed);
+/// All jobs fail for a quarter of an hour, and are done soon after the next success.
+std::string outage_of_a_provider(std::uint64_t seed);
+/// Hundreds of jobs always fail, between good ones, under the faults of harsh weather and bad
+/// disks. They are done when their cause is repaired.
+std::string parked_jobs_in_weather(std::uint64_t seed);
 /// One of two hosts with workers gets no large datagrams, and so lacks the jobs that it is given.
 std::string holder_without_copies(std::uint64_t seed);
 

@@ -51,7 +51,7 @@ static_assert(kFrameBytes + 8 + 8 + 2 + 1 + kRecordKeyBytesMax + 3 + 5 + 2 + 4 *
 Result<void> read_section(std::uint8_t type, SectionReader reader, Decoded& decoded) {
     Section& section = decoded.packet.emplace_back();
     // Alternatives are numbered from 1, in order.
-    static_assert(std::variant_size_v<Section> == to_bits(SectionType::job_stored));
+    static_assert(std::variant_size_v<Section> == to_bits(SectionType::job_overdue));
     reader.require("section.type", type >= 1 && type <= std::variant_size_v<Section>,
                    Error::Code::unsupported);
     reader.choose(section, type - 1U);

@@ -169,6 +169,13 @@ TEST(Golden, jobs) {
                    JobBacklog{GroupId(7), stream, 290, 87'000, WallTime{1'700'000'000'000}});
     expect_section("job_stored", "a request to store the jobs 11 to 300 of group 7",
                    JobStored{GroupId(7), stream, 11, 300, true});
+    expect_section(
+        "job_failure", "job 11 has failed five times, twice with its worker, last on member 9",
+        JobFailure{GroupId(7), stream, 11, 5, 2, MemberId(9), WallTime{1'700'000'000'000}, "oops"});
+    expect_section("job_failure_request", "a request for the failures of the jobs 11 and 300",
+                   JobFailureRequest{GroupId(7), stream, {11, 300}});
+    expect_section("job_overdue", "job 11 still runs after its timeout",
+                   JobOverdue{GroupId(7), stream, {11}});
 }
 
 TEST(Golden, ranges_of_the_shared_state) {

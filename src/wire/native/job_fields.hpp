@@ -98,4 +98,35 @@ void fields(auto& coder, Of<JobStored> auto& stored) {
     coder.flag("job.is_request", stored.is_request);
 }
 
+void job_sequence_fields(auto& coder, auto& sequence) {
+    coder.varint("job.sequence", sequence, kJobSequenceMax);
+    coder.require("job.sequence", sequence > 0);
+}
+
+void fields(auto& coder, Of<JobFailure> auto& failure) {
+    coder.fixed("job.group", failure.group);
+    stream_fields(coder, failure.stream, "job.stream", "job.publisher");
+    job_sequence_fields(coder, failure.sequence);
+    coder.varint("job.failures", failure.failures);
+    coder.varint("job.lost_workers", failure.lost_workers);
+    coder.fixed("job.host", failure.host);
+    coder.fixed("job.failed_at", failure.failed_at.unix_ms);
+    coder.sized("job.error", failure.error, kJobErrorBytesMax, is_plain);
+}
+
+void named_job_fields(auto& coder, auto& message) {
+    coder.fixed("job.group", message.group);
+    stream_fields(coder, message.stream, "job.stream", "job.publisher");
+    coder.list("job.sequences", message.sequences, kNamedJobsMax,
+               [&](auto& sequence) { job_sequence_fields(coder, sequence); });
+}
+
+void fields(auto& coder, Of<JobFailureRequest> auto& request) {
+    named_job_fields(coder, request);
+}
+
+void fields(auto& coder, Of<JobOverdue> auto& overdue) {
+    named_job_fields(coder, overdue);
+}
+
 }  // namespace grapevine::wire

@@ -54,6 +54,18 @@ TEST(JobRefusals, sequences_are_limited) {
     EXPECT_EQ(broken_field(JobStored{{}, kStream, 1, kJobSequenceMax + 1}), "job.further");
 }
 
+TEST(JobRefusals, errors_and_lists_of_jobs_are_limited) {
+    JobFailure failure{.stream = kStream, .error = std::string(kJobErrorBytesMax, 'x')};
+    EXPECT_EQ(broken_field(failure), "");
+    failure.error += 'x';
+    EXPECT_EQ(broken_field(failure), "job.error");
+    JobOverdue overdue{{}, kStream, std::vector<std::uint64_t>(kNamedJobsMax, kJobSequenceMax)};
+    EXPECT_EQ(broken_field(overdue), "");
+    overdue.sequences.push_back(1);
+    EXPECT_EQ(broken_field(overdue), "job.sequences");
+    EXPECT_EQ(broken_field(JobFailureRequest{{}, kStream, {0}}), "job.sequence");
+}
+
 TEST(JobRefusals, a_part_lies_within_its_job) {
     JobPart part{.stream = kStream, .topic = "t", .total_bytes = 1000, .offset = 100};
     part.bytes.resize(kJobPartBytesMax);

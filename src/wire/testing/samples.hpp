@@ -542,9 +542,18 @@ inline Section sample_section(Random& random, std::size_t index,
             return sample_job_part(random);
         case 32:
             return JobBacklog{GroupId(7), sample_stream(random), random.below(1000), random.next()};
-        default:
+        case 33:
             return JobStored{GroupId(7), sample_stream(random), 5, 5 + random.below(1000),
                              random.chance(0.5)};
+        case 34:
+            return JobFailure{
+                GroupId(7), sample_stream(random), 1 + random.below(1000),      5,
+                2,          MemberId(9),           WallTime{1'700'000'000'000}, "no such file"};
+        case 35:
+            return JobFailureRequest{
+                GroupId(7), sample_stream(random), {5, 1 + random.below(1000)}};
+        default:
+            return JobOverdue{GroupId(7), sample_stream(random), {1 + random.below(1000)}};
     }
 }
 
