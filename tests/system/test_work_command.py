@@ -1,8 +1,9 @@
-"""The commands for groups of workers, with real daemons: work, groups and retire."""
+"""The commands for groups of workers, with real daemons: work, groups, jobs and retire."""
 
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -102,11 +103,68 @@ def test_a_failed_job_gets_one_line_and_another_attempt(host: Host) -> None:
 
 
 def test_an_overdue_command_is_killed_with_its_children(host: Host) -> None:
-    host.work("sleep 600 & echo $! >> pids; wait", "--timeout", "300ms")
+    host.work("sleep 600 & echo $! >> pids; setsid env -i sleep 600 & echo $! >> pids;"
+              "(setsid sleep 600 & echo $! >> pids); wait", "--timeout", "1s")
     host.publish("a")
-    pid = eventually(lambda: host.lines("pids"), host.logs)[0]
-    eventually(lambda: "failed in attempt 1: killed after 0.3 s" in host.log("worker"), host.logs)
-    eventually(lambda: has_ended(pid))
+    eventually(lambda: len(host.lines("pids")) >= 3, host.logs)
+    pids = host.lines("pids")[:3]
+    eventually(lambda: "failed in attempt 1: killed after 1 s" in host.log("worker"), host.logs)
+    eventually(lambda: all(map(has_ended, pids)))
+
+
+def test_a_job_ends_with_the_processes_that_its_command_leaves_behind(host: Host) -> None:
+    host.work('job=$(cat); if [ $job = mail ]; then (sleep 0.3; echo sent > mail) & '
+              'else sleep 600 & echo $! > pid; fi', "--concurrency", "2")
+    host.publish("mail", "endless")
+    becomes(lambda: host.figures("done", "failed"), [2, 0], host.logs)
+    assert host.lines("mail") == ["sent"]
+    [line] = host.lines("worker.log")
+    assert line.endswith("has ended; killing what it has left running: sleep")
+    eventually(lambda: has_ended(host.lines("pid")[0]))
+
+
+def test_a_worker_waits_for_a_daemon_that_starts_later(host: Host) -> None:
+    host.daemon.stop(signal.SIGTERM)
+    worker = host.launch("worker", BINARY, "work", "order.*", "mailers", "true")
+    host.callback(worker.kill)
+    eventually(lambda: "waiting for the daemon" in host.log("worker"), host.logs)
+    host.daemon.start()
+    host.publish("a")
+    becomes(lambda: host.figures("done"), [1], host.logs)
+
+
+def test_a_person_finds_retries_and_deletes_a_failing_job_on_another_host(host: Host) -> None:
+    other = host.enter_context(Daemon("--name", "web-2", "--bind", "127.0.0.1:0", *NO_DEATHS,
+                                      "--join", host.daemon.ok("invite").strip()))
+    host.work(r"! grep -q 4711 || { printf 'reading\nno \377 address\n\n' >&2; exit 3; }")
+    eventually(lambda: "mailers" in other.ok("groups"))
+    long_payload = "\u00e4" * 200 + " order 4711"
+    host.publish("order 1", long_payload, "order 2")
+
+    def listed(*flags: str) -> list[dict[str, Any]]:
+        return list(json.loads(other.ok("jobs", "mailers", "--json", *flags))["jobs"])
+
+    def retry_until_parked() -> list[dict[str, Any]]:
+        if parked := listed("--parked"):
+            return parked
+        other.ok("jobs", "mailers", job_id, "--retry-now")
+        return []
+
+    job_id = eventually(lambda: listed("--find", "4711"), host.logs)[0]["id"]
+    [job] = eventually(retry_until_parked, host.logs)
+    assert re.fullmatch("exit code 3: no .+ address", job["failure"]["error"])
+    assert job["failure"]["host"] == "web-1"
+    assert b"reading\nno \xff address\n" in (host.folder / "worker.log").read_bytes()
+    assert job["payload"] == "\u00e4" * 128
+    assert "exit code 3" in other.ok("jobs", "mailers")
+    assert long_payload in other.ok("jobs", "mailers", job_id)
+    assert other.run("jobs", "mailers", job_id, job_id + "0", "--delete")[0] == NOT_FOUND
+    limited = other.ok("token", "create", "shop", "--scope", "publish", "--topic", "other").strip()
+    assert "--topic" in other.run("jobs", "mailers", job_id, "--delete", "--overlay", "demo",
+                                  "--token", limited)[2]
+    assert other.ok("jobs", "mailers", job_id, "--delete") == "deleted 1 job\n"
+    becomes(lambda: host.figures("waiting", "running"), [0, 0])
+    assert other.run("jobs", "mailers", job_id)[0] == NOT_FOUND
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])

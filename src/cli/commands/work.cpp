@@ -1,10 +1,15 @@
 #include <csignal>
+#include <fmt/format.h>
 #include <list>
+#include <sys/resource.h>
 #include <thread>
 #include <unistd.h>
 
+#include "base/text/shorten.hpp"
 #include "cli/daemon_command.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/process/descendants.hpp"
+#include "runtime/process/output_relay.hpp"
 #include "runtime/process/process.hpp"
 
 // A worker of a group that runs a command for each job (docs/reference/groups.md).
@@ -18,6 +23,21 @@ constexpr std::chrono::milliseconds kWorkRetryPause(200);
 constexpr std::chrono::milliseconds kOverdueMargin(1000);
 /// After a second signal, the time for the last answers; nothing special in this value.
 constexpr std::chrono::seconds kForcedEndTime(1);
+/// For the processes that a command leaves behind, as mailx does with sendmail.
+constexpr std::chrono::seconds kLeftoverTime(5);
+/// For the overlays of a daemon that has just begun to answer.
+constexpr double kDaemonStartSeconds = 30;
+/// The daemon keeps no more of an error.
+constexpr std::size_t kAnswerErrorBytes = 512;
+
+/// Each job needs two pipes. Commands inherit the limit, so it rises only as far as it must.
+void allow_files_for(std::uint64_t slots) {
+    constexpr rlim_t kOtherFiles = 64;
+    rlimit files{};
+    ::getrlimit(RLIMIT_NOFILE, &files);
+    files.rlim_cur = std::clamp<rlim_t>(2 * slots + kOtherFiles, files.rlim_cur, files.rlim_max);
+    ::setrlimit(RLIMIT_NOFILE, &files);
+}
 
 struct WorkerOptions {
     Connection connection;  ///< With the name of the overlay.
@@ -37,6 +57,8 @@ public:
 
     /// Returns after a signal or a refusal, when the running commands have ended.
     Attempt<void> run() {
+        runtime::adopt_orphans();
+        allow_files_for(options_.slots);
         loop_.on_signal({SIGTERM, SIGINT, SIGCHLD}, [this](int number) {
             number == SIGCHLD ? runtime::reap_orphans() : handle_stop_signal();
             step();
@@ -58,12 +80,14 @@ private:
     struct Running {
         Job job;
         runtime::ChildProcess process;
+        runtime::OutputRelay errors;
         Instant deadline = kNever;
         bool is_overdue = false;
+        bool has_exited = false;
     };
     struct Answer {
         std::string id;
-        bool is_done = false;
+        std::optional<std::string> error{};  ///< Absent if the job is done.
     };
 
     /// May be called from any thread.
@@ -110,7 +134,7 @@ private:
             return print(fmt::format("waiting for {}; a second signal kills the commands",
                                      counted(std::ssize(running_), "job")));
         }
-        for (Running& each : running_) each.process.kill();
+        for (Running& each : running_) kill(each);
         end_at_ = std::min(end_at_, loop_.now() + kForcedEndTime);
         if (outcome_ && !running_.empty())
             outcome_ = fail(ExitCode::failed, "ended by a second signal; the jobs will run again");
@@ -126,37 +150,64 @@ private:
                              {"GRAPEVINE_TOPIC", string_at(item, "topic")},
                              {"GRAPEVINE_EVENT_ID", job.id},
                              {"GRAPEVINE_ATTEMPT", std::to_string(job.attempt)}},
+             .standard_error = runtime::OutputTarget::second_pipe(),
              .input = bytes_at(item, "payload"),
              .is_guarded = true});
         if (!process) return fail_job(job, process.error().message);
         const bool has_timeout = options_.timeout > Duration::zero();
-        running_.push_back(
-            {job, *std::move(process), has_timeout ? loop_.now() + options_.timeout : kNever});
+        runtime::OutputRelay errors(
+            loop_, process->take_error_pipe(),
+            [this](std::string_view text) { console_.err << text << std::flush; });
+        running_.push_back({job, *std::move(process), std::move(errors),
+                            has_timeout ? loop_.now() + options_.timeout : kNever});
     }
 
-    void fail_job(const Job& job, const std::string& cause) {
+    void fail_job(const Job& job, const std::string& cause, const std::string& last_line = {}) {
         print(
             safe_text(fmt::format("job {} failed in attempt {}: {}", job.id, job.attempt, cause)));
-        answers_.push_back({job.id, false});
+        std::string error = safe_text(last_line.empty() ? cause : cause + ": " + last_line);
+        shorten(error, kAnswerErrorBytes);
+        answers_.push_back({job.id, std::move(error)});
+    }
+
+    static void kill(Running& each) {
+        runtime::kill_with_descendants(each.process,
+                                       {"GRAPEVINE_EVENT_ID=" + each.job.id,
+                                        fmt::format("GRAPEVINE_ATTEMPT={}", each.job.attempt)});
+    }
+
+    /// Returns whether the process group of an ended command is empty, or has had its time.
+    bool outlast_leftovers(Running& each) const {
+        if (!std::exchange(each.has_exited, true))
+            each.deadline = std::min(each.deadline, loop_.now() + kLeftoverTime);
+        const std::vector<std::string> names = runtime::leftovers_of(each.process);
+        if (names.empty()) return true;
+        if (loop_.now() < each.deadline) return false;
+        print(safe_text(fmt::format("job {} has ended; killing what it has left running: {}",
+                                    each.job.id, fmt::join(names, ", "))));
+        return true;
     }
 
     /// Kills an overdue command. Returns whether the command has ended; then it has its answer.
     bool collect(Running& each) {
-        if (loop_.now() >= each.deadline) {
-            each.process.kill();
+        const auto status = each.process.wait_for(Duration::zero());
+        if (!status && loop_.now() >= each.deadline) {
+            kill(each);
             each.deadline = kNever;
             each.is_overdue = true;
         }
-        const auto status = each.process.wait_for(Duration::zero());
-        if (!status) return false;
+        if (!status || (!each.is_overdue && !outlast_leftovers(each))) return false;
+        const std::string last_line = each.errors.last_line();
         if (status->is_success()) {
-            answers_.push_back({each.job.id, true});
+            answers_.push_back({each.job.id});
         } else if (status->code) {
-            fail_job(each.job, fmt::format("exit code {}", *status->code));
+            fail_job(each.job, fmt::format("exit code {}", *status->code), last_line);
         } else if (each.is_overdue) {
-            fail_job(each.job, fmt::format("killed after {} s", seconds_of(options_.timeout)));
+            fail_job(each.job, fmt::format("killed after {} s", seconds_of(options_.timeout)),
+                     last_line);
         } else {
-            fail_job(each.job, fmt::format("signal {}", status->signal_number.value_or(0)));
+            fail_job(each.job, fmt::format("signal {}", status->signal_number.value_or(0)),
+                     last_line);
         }
         return true;
     }
@@ -186,9 +237,13 @@ private:
         } else if (!answers_.empty()) {
             json::array done;
             json::array failed;
-            for (const Answer& each : answers_)
-                (each.is_done ? done : failed).emplace_back(each.id);
-            send("POST", "workers/work/answers", json::object{{"done", done}, {"failed", failed}},
+            json::array errors;
+            for (const Answer& each : answers_) {
+                (each.error ? failed : done).emplace_back(each.id);
+                if (each.error) errors.emplace_back(*each.error);
+            }
+            send("POST", "workers/work/answers",
+                 json::object{{"done", done}, {"failed", failed}, {"errors", errors}},
                  [this, count = std::ssize(answers_)] {
                      answers_.erase(answers_.begin(), answers_.begin() + count);
                  });
@@ -278,10 +333,25 @@ struct WorkCommand : OverlayCommand {
                         fmt::format("'{}' is not an executable file", command->front()),
                         "correct the path, or make the file executable with chmod +x");
         }
+        await_daemon();
         WorkerOptions options{connection, *topic, *group, *command, *concurrency, *timeout};
         options.connection.overlay = GV_TRY(remote.overlay());
         options.connection.retry_seconds = 0;
         return CommandWorker(std::move(options), console).run();
+    }
+
+    /// At a boot, a worker can start before its daemon.
+    void await_daemon() {
+        for (bool is_first = true;; is_first = false) {
+            const auto health = Remote(connection, console).get("/v1/health");
+            if (health || health.error().code != ExitCode::unreachable) return;
+            if (is_first)
+                console.err << "waiting for the daemon: " << safe_text(health.error().message)
+                            << '\n'
+                            << std::flush;
+            std::this_thread::sleep_for(kWorkRetryPause);
+            connection.retry_seconds = kDaemonStartSeconds;
+        }
     }
 };
 
@@ -296,6 +366,8 @@ void add_work(Commands& commands) {
 Each event goes to one worker of the group. The command gets the payload on standard input, and
 GRAPEVINE_TOPIC, GRAPEVINE_EVENT_ID, GRAPEVINE_ATTEMPT and GRAPEVINE_OVERLAY. Exit code 0 finishes
 the job. Any other end fails it, and it is tried again. Jobs have no order, and can run twice.
+Processes that a command leaves behind get five seconds, and are then killed. The last line of
+its standard error is the error that 'grapevine jobs' shows.
 
 After SIGTERM or Ctrl-C it takes no more jobs, and waits for the running ones; a unit of systemd
 needs KillMode=mixed for that. A second signal kills them.)");

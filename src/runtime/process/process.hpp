@@ -103,6 +103,8 @@ public:
     ~ChildProcess();
 
     [[nodiscard]] pid_t pid() const { return pid_; }
+    /// -1 unless it is guarded.
+    [[nodiscard]] pid_t guard_pid() const { return guard_ ? guard_->pid : -1; }
 
     /// Does nothing after the process was reaped.
     void signal(int signal_number);
@@ -119,6 +121,8 @@ public:
     [[nodiscard]] int output_descriptor() const { return output_.value(); }
     /// Where its standard error is read, if that is a second pipe; else -1.
     [[nodiscard]] int error_descriptor() const { return error_.value(); }
+    /// The same pipe, which then outlives this object.
+    [[nodiscard]] FileDescriptor take_error_pipe() { return std::move(error_); }
 
 private:
     ChildProcess(pid_t pid, ProcessOptions::Group group) : pid_(pid), group_(group) {}
