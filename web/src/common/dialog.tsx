@@ -44,19 +44,19 @@ export function Dialog({ title, onClose, children }: DialogProperties) {
 }
 
 /** A dialog with fields and one action. It closes when the action has succeeded, or shows the error. */
-export function FormDialog({ title, onClose, children, button, done, action, isDangerous = false }: DialogProperties & {
+export function FormDialog<T>({ title, onClose, children, button, done, action, isDangerous = false }: DialogProperties & {
   /** The name of the action. */
   button: string;
   /** The message after it. */
-  done: string;
-  action: () => Promise<unknown>;
+  done: string | ((result: T) => string);
+  action: () => Promise<T>;
   /** The action cannot be undone, so Enter chooses Cancel. */
   isDangerous?: boolean;
 }) {
   const { isRunning, problem, run } = useAction();
   const submit = async () => {
-    await action();
-    notify("done", done);
+    const result = await action();
+    notify("done", typeof done === "string" ? done : done(result));
     onClose();
   };
   return (

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { overlayAddress, parseRoute } from "./router";
+import { jobsAddress, overlayAddress, parseRoute } from "./router";
 
 test("an empty address shows the list of overlays", () => {
   expect(parseRoute("")).toEqual({ page: "overlays" });
@@ -12,6 +12,7 @@ test("every address that the page makes can be read", () => {
   }
   expect(parseRoute(overlayAddress("demo", "members", "3f/1c"))).toMatchObject({ part: "members", entry: "3f/1c" });
   expect(parseRoute(overlayAddress("demo", "services", '<"web">'))).toMatchObject({ part: "services", entry: '<"web">' });
+  expect(parseRoute(jobsAddress("demo", "mail"))).toMatchObject({ part: "events", entry: "mail" });
 });
 
 test("the link of the lab is not changed", () => {
@@ -26,7 +27,7 @@ test("the walk begins with the story, and its parts have steps", () => {
 });
 
 test("an address without a page is unknown", () => {
-  for (const address of ["#/o", "#/o/demo/nothing", "#/o/demo/events/7", "#/x", "#/walk/1/2/3"]) {
+  for (const address of ["#/o", "#/o/demo/nothing", "#/o/demo/sql/7", "#/x", "#/walk/1/2/3"]) {
     expect(parseRoute(address).page).toBe("unknown");
   }
 });

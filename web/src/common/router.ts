@@ -20,13 +20,13 @@ export const kOverlayPages = {
 export type OverlayPage = keyof typeof kOverlayPages;
 
 /** Lists whose entries have pages of their own, with the files in pages/ that draw them. */
-export const kEntryPages: Partial<Record<OverlayPage, string>> = { members: "member", services: "service" };
+export const kEntryPages: Partial<Record<OverlayPage, string>> = { members: "member", services: "service", events: "jobs" };
 
 export interface OverlayRoute {
   page: "overlay";
   overlay: string;
   part: OverlayPage;
-  /** The id or name of one member, or the name of one service; empty for all other pages. */
+  /** The id or name of one member, or the name of one service or group; empty for all other pages. */
   entry: string;
   query: URLSearchParams;
 }
@@ -84,6 +84,11 @@ export function overlayAddress(overlay: string, part: OverlayPage = "overview", 
 /** The address of the history of a key. The list below it shows the keys that start with `prefix`. */
 export function keyAddress(overlay: string, key: string, prefix = ""): string {
   return `${overlayAddress(overlay, "state")}?${new URLSearchParams(prefix === "" ? { key } : { prefix, key }).toString()}`;
+}
+
+/** The address of the jobs of a group. */
+export function jobsAddress(overlay: string, group: string): string {
+  return overlayAddress(overlay, "events", group);
 }
 
 export const route = signal<Route>(parseRoute(typeof location === "undefined" ? "" : location.hash));

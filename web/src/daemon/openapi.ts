@@ -1067,6 +1067,7 @@ export interface components {
         JobAnswers: {
             done?: string[];
             failed?: string[];
+            errors?: string[];
         };
         GroupHost: {
             id: string;
@@ -1083,6 +1084,8 @@ export interface components {
             absent_hosts: string[];
             waiting: number;
             running: number;
+            parked: number;
+            overdue: number;
             oldest_age_ms?: number;
             failing: number;
             failures_max: number;
@@ -1101,6 +1104,36 @@ export interface components {
         GroupDeclaration: {
             topic: string;
             from_now?: boolean;
+        };
+        JobFailure: {
+            error: string;
+            host: string;
+            age_ms: number;
+        };
+        Job: {
+            id: string;
+            state: "parked" | "running" | "waiting";
+            attempts: number;
+            host?: string;
+            failure?: components["schemas"]["JobFailure"];
+            age_ms?: number;
+            topic?: string;
+            payload_bytes?: number;
+            payload?: string;
+            payload_base64?: string;
+        };
+        JobList: {
+            jobs: components["schemas"]["Job"][];
+            matching: number;
+            lacking: number;
+        };
+        JobSelection: {
+            ids?: string[];
+            all_parked?: boolean;
+            count_max?: number;
+        };
+        ChangedJobs: {
+            count: number;
         };
         SqlBody: {
             sql: string;
@@ -1637,6 +1670,11 @@ export type GroupHost = components['schemas']['GroupHost'];
 export type Group = components['schemas']['Group'];
 export type GroupList = components['schemas']['GroupList'];
 export type GroupDeclaration = components['schemas']['GroupDeclaration'];
+export type JobFailure = components['schemas']['JobFailure'];
+export type Job = components['schemas']['Job'];
+export type JobList = components['schemas']['JobList'];
+export type JobSelection = components['schemas']['JobSelection'];
+export type ChangedJobs = components['schemas']['ChangedJobs'];
 export type SqlBody = components['schemas']['SqlBody'];
 export type Table = components['schemas']['Table'];
 export type AggregateDefinition = components['schemas']['AggregateDefinition'];

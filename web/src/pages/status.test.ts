@@ -31,6 +31,9 @@ test("a problem leads to its service, its host, or the members of its zone", () 
     is_dismissable: false, count: 1, details: [{ host: "a", host_id: "a1", reason: "", since_ms: 0 }], consequences: [] };
   expect(causeAddress("o", problem)).toBe("#/o/o/members/a1");
   expect(causeAddress("o", { ...problem, id: "condition:group_backlog:mail" })).toBe("#/o/o/events");
+  for (const id of ["condition:group_job_failing:mail", "condition:group_job_slow:mail"]) {
+    expect(causeAddress("o", { ...problem, id })).toBe("#/o/o/events/mail");
+  }
   expect(causeAddress("o", { ...problem, kind: "service_failing", service: "web" })).toBe("#/o/o/services/web");
   expect(causeAddress("o", { ...problem, kind: "member_dead", details: [...problem.details, ...problem.details] }))
     .toBe("#/o/o/members?sort=status");

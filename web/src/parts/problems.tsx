@@ -1,7 +1,7 @@
 // What is wrong, since when, why, and what to do. Also what operators have taken out on purpose, and failovers.
 import { useId, useState } from "preact/hooks";
 import { confirmAndDo } from "../common/dialog";
-import { overlayAddress } from "../common/router";
+import { jobsAddress, overlayAddress } from "../common/router";
 import { counted, momentText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import type { Drain, Failover, OverlayProblem } from "../daemon/openapi";
@@ -13,6 +13,8 @@ const kShownFirst = 10;
 
 /** The page that explains a problem: that of its group or service, of its first host, or the list of members. */
 export function causeAddress(overlay: string, { id, kind, service, zone, details }: OverlayProblem): string {
+  const group = /^condition:group_job_(?:failing|slow):(.+)$/.exec(id)?.[1];
+  if (group !== undefined) return jobsAddress(overlay, group);
   if (id.startsWith("condition:group_")) return overlayAddress(overlay, "events");
   if (service !== undefined) return overlayAddress(overlay, "services", service);
   const members = overlayAddress(overlay, "members");
