@@ -1,6 +1,7 @@
 package grapevine
 
 import (
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"runtime"
@@ -37,27 +38,44 @@ func newFailureLog(log *backgroundLog, group string) *failureLog {
 	return f
 }
 
-// addPanic must run while the stack still has the panicking function.
-func (f *failureLog) addPanic(job *Job, cause any) {
-	callers := make([]uintptr, 64) // Nothing special in this value.
-	stack := fmt.Sprint(callers[:runtime.Callers(0, callers)])
-	f.add(job, fmt.Errorf("panic: %v", cause), stack)
+// textOf also returns whether fmt can print the value. Unlike a call of Error, fmt survives a nil
+// pointer and a panic, but not a second panic while it prints the first one.
+func textOf(value any) (text string, isPrintable bool) {
+	defer func() {
+		if recover() != nil {
+			text = fmt.Sprintf("an unprintable %T", value)
+		}
+	}()
+	return fmt.Sprint(value), true
 }
 
-// add takes a key for the stack of a panic, and an empty one for a returned error.
-func (f *failureLog) add(job *Job, err error, stack string) {
-	text := fmt.Sprint(err) // Unlike a call of Error, this survives a nil pointer.
+// addPanic must run while the stack still has the panicking function.
+func (f *failureLog) addPanic(job *Job, cause any) string {
+	callers := make([]uintptr, 64) // Nothing special in this value.
+	stack := fmt.Sprint(callers[:runtime.Callers(0, callers)])
+	text, _ := textOf(cause)
+	return f.add(job, errors.New("panic: "+text), stack)
+}
+
+// add takes a key for the stack of a panic, and an empty one for a returned error. It returns
+// the error's text.
+func (f *failureLog) add(job *Job, err error, stack string) string {
+	text, isPrintable := textOf(err)
+	if !isPrintable {
+		err = errors.New(text)
+	}
 	isStackKnown, isRepeated := f.remember(stack, text)
 	if isRepeated {
 		f.lastRepeated.Store(job.ID + ": " + text)
 		f.repetitions.add(1)
-		return
+		return text
 	}
 	if stack != "" && !isStackKnown {
 		err = fmt.Errorf("%w\n%s", err, debug.Stack())
 	}
 	f.repetitions.log.add(fmt.Errorf(
 		"the job %s of the group '%s' failed in attempt %d: %w", job.ID, f.group, job.Attempt, err))
+	return text
 }
 
 func (f *failureLog) remember(stack, text string) (isStackKnown, isRepeated bool) {

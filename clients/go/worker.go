@@ -4,10 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
-const answersPerRequestMax = 1024 // The daemon's limit. At the limit, another request follows.
+const (
+	answersPerRequestMax = 1024 // The daemon's limit. At the limit, another request follows.
+	errorBytesMax        = 512  // The daemon keeps no more. At the limit, the text is cut.
+	// JSON makes up to 6 bytes of one, and 256 * 512 * 6 is half of the daemon's limit for a body.
+	answersWithErrorsMax = 256
+)
 
 // Job is an event that one worker of a group gets.
 type Job struct {
@@ -47,16 +53,17 @@ type Worker struct {
 	closed       chan struct{}
 	failures     *failureLog
 
-	running    map[*Job]struct{} // After a timeout, one id can run twice.
-	answers    []jobAnswer       // Those that the daemon has not confirmed, oldest first.
-	claimedIn  *stream           // The last stream that got the list of running jobs.
-	acceptedIn *stream           // Nil until the daemon has accepted that list.
+	running    map[*Job]struct{}
+	answers    []jobAnswer // Those that the daemon has not confirmed, oldest first.
+	claimedIn  *stream     // The last stream that got the list of running jobs.
+	acceptedIn *stream     // Nil until the daemon has accepted that list.
 	isSending  bool
 }
 
 type jobAnswer struct {
-	id     string
-	isDone bool
+	id        string
+	isDone    bool
+	errorText string
 }
 
 // Work runs the function for the events of a topic pattern that this worker gets as one of the
@@ -178,14 +185,15 @@ var errGoexit = errors.New("its function called runtime.Goexit")
 func (w *Worker) run(job *Job) {
 	err := errGoexit
 	defer func() {
+		answer := jobAnswer{id: job.ID, isDone: err == nil}
 		if cause := recover(); cause != nil {
-			w.failures.addPanic(job, cause)
+			answer.errorText = cutError(w.failures.addPanic(job, cause))
 		} else if err != nil {
-			w.failures.add(job, err, "")
+			answer.errorText = cutError(w.failures.add(job, err, ""))
 		}
 		w.update(func() {
 			delete(w.running, job)
-			w.answers = append(w.answers, jobAnswer{job.ID, err == nil})
+			w.answers = append(w.answers, answer)
 		})
 		w.sendAnswers()
 	}()
@@ -198,6 +206,28 @@ func (w *Worker) run(job *Job) {
 	err = w.function(ctx, *job)
 }
 
+// cutError returns valid UTF-8.
+func cutError(text string) string {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	if len(text) <= errorBytesMax {
+		return text
+	}
+	return strings.Clone(strings.ToValidUTF8(text[:errorBytesMax], ""))
+}
+
+// nextBatch returns the first answers that fit into one request.
+func nextBatch(answers []jobAnswer) []jobAnswer {
+	if len(answers) > answersPerRequestMax {
+		answers = answers[:answersPerRequestMax]
+	}
+	for _, each := range answers {
+		if !each.isDone && len(answers) > answersWithErrorsMax {
+			return answers[:answersWithErrorsMax]
+		}
+	}
+	return answers
+}
+
 // sendAnswers returns at once if another goroutine is sending: that one sends the new answers next.
 func (w *Worker) sendAnswers() {
 	w.mutex.Lock()
@@ -207,10 +237,7 @@ func (w *Worker) sendAnswers() {
 	}
 	w.isSending = true
 	for failures := 0; w.canSend(); {
-		to, batch := w.acceptedIn, w.answers
-		if len(batch) > answersPerRequestMax {
-			batch = batch[:answersPerRequestMax]
-		}
+		to, batch := w.acceptedIn, nextBatch(w.answers)
 		w.mutex.Unlock()
 		if w.post(to, batch) {
 			failures = 0
@@ -233,12 +260,14 @@ func (w *Worker) post(to *stream, batch []jobAnswer) (isConfirmed bool) {
 	var body struct {
 		Done   []string `json:"done,omitempty"`
 		Failed []string `json:"failed,omitempty"`
+		Errors []string `json:"errors,omitempty"`
 	}
 	for _, each := range batch {
 		if each.isDone {
 			body.Done = append(body.Done, each.id)
 		} else {
 			body.Failed = append(body.Failed, each.id)
+			body.Errors = append(body.Errors, each.errorText)
 		}
 	}
 	s, path := w.session, "sessions/"+to.id+"/workers/"+w.name+"/answers"

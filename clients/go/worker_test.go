@@ -56,6 +56,38 @@ func TestAPanicAGoexitAndATimeoutFailOnlyTheirJob(t *testing.T) {
 	until(t, func() bool { return countsOf(client).Done == 3 })
 }
 
+type unprintableError struct{}
+
+func (e unprintableError) Error() string { panic(e) }
+
+func TestAnyErrorReachesTheListOfJobs(t *testing.T) {
+	const unprintable = "an unprintable grapevine_test.unprintableError"
+	long := "x" + strings.Repeat("é", 1e6)
+	ways := map[string]func() error{
+		"a\uFFFDb":                     func() error { return errors.New("a\xffb") },
+		"x" + strings.Repeat("é", 255): func() error { return errors.New(long) },
+		"<nil>":                        func() error { return (*gv.RefusedError)(nil) },
+		unprintable:                    func() error { return unprintableError{} },
+		"panic: 7":                     func() error { panic(7) },
+		"panic: " + unprintable:        func() error { panic(unprintableError{}) },
+	}
+	client, _ := clientWithLog(t, gv.Options{State: grapevinetest.Start(t, 1).States[0]})
+	must(client.Work(background, "t", "g", func(_ context.Context, job gv.Job) error {
+		return ways[string(job.Payload)]()
+	}, gv.WorkOptions{}))
+	for text := range ways {
+		type job struct{ Failure struct{ Error string } }
+		path := "groups/g/jobs/" + must(client.Publish(background, "t", []byte(text)))
+		var found string
+		until(t, func() bool {
+			shown, _ := gv.Request[job](background, client, "GET", path, nil)
+			found = shown.Failure.Error
+			return found != ""
+		})
+		equal(t, found, text)
+	}
+}
+
 func TestTheEndOfTheContextLetsARunningJobFinish(t *testing.T) {
 	client := grapevinetest.Start(t, 1).Client(0)
 	ctx, cancel := context.WithCancel(background)

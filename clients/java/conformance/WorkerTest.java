@@ -3,7 +3,10 @@ import grapevine.Options;
 import grapevine.Worker;
 import grapevine.testing.Group;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Logger;
 
@@ -13,10 +16,20 @@ final class WorkerTest {
 
   private record Counts(int workers, int done, int failed) {}
 
+  private static final class Unprintable extends Exception {
+    private static final long serialVersionUID = 1;
+
+    @Override
+    public String getMessage() {
+      throw new IllegalStateException("asked to fail");
+    }
+  }
+
   static void run() throws Exception {
     try (var group = new Group(1)) {
       var options = new Options().state(group.state(0));
       anErrorFailsAJobAndAnInterruptionLosesNoResult(group.client(0));
+      anyErrorReachesTheListOfJobs(group.client(0));
       aJobCanCloseAndStillPublish("worker", group.client(0), options);
       aJobCanCloseAndStillPublish("client", group.client(0), options);
       closingWithoutTheDaemonReportsUndeliveredResults(group);
@@ -37,6 +50,33 @@ final class WorkerTest {
     repeated.get(LONG_SECONDS, TimeUnit.SECONDS);
     worker.close();
     LibraryTest.expect(new Counts(0, 1, 1), countsOf(client, "error"));
+  }
+
+  private static void anyErrorReachesTheListOfJobs(Client client) throws Exception {
+    Map<String, Exception> errors =
+        Map.of(
+            "surrogate", new Exception("a\ud800b"),
+            "long", new Exception("\u00e9".repeat(1000)),
+            "unprintable", new Unprintable());
+    errors.keySet().forEach(payload -> client.publish("thrown", payload));
+    var begun = new CountDownLatch(errors.size());
+    Worker.Task task =
+        job -> {
+          if (job.attempt() == 1) begun.countDown();
+          throw errors.get(job.text());
+        };
+    Worker worker = client.work("thrown", "thrown", task);
+    LibraryTest.expect(true, begun.await(LONG_SECONDS, TimeUnit.SECONDS));
+    worker.close();
+    var found = new HashMap<String, String>();
+    var jobs = client.request("GET", "groups/thrown/jobs", null).each("jobs");
+    jobs.forEach(job -> found.put(job.text("payload"), job.get("failure").text("error")));
+    var wanted =
+        Map.of(
+            "surrogate", "java.lang.Exception: a?b",
+            "long", "java.lang.Exception: " + "\u00e9".repeat(245),
+            "unprintable", "java.lang.RuntimeException: an unprintable WorkerTest$Unprintable");
+    LibraryTest.expect(wanted, found);
   }
 
   private static void aJobCanCloseAndStillPublish(String what, Client observer, Options options)

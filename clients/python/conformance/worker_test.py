@@ -2,9 +2,11 @@
 
 import asyncio
 import concurrent.futures
+import dataclasses
 import functools
 import multiprocessing.pool
 import os
+import pickle
 import signal
 import subprocess
 import sys
@@ -128,6 +130,49 @@ class WorkerTest(unittest.TestCase):
             self.expect(failed=2, done=0)
         self.assertIn("which nothing runs", "".join(logs.output))
         self.assertIn("sys.exit()", "".join(logs.output))
+
+    def test_any_error_reaches_the_list_of_jobs(self) -> None:
+        class Unprintable(Exception):
+            __str__: Any = fail
+
+        class Unreadable(Exception):
+            __bool__: Any = fail
+            __getattr__: Any = fail
+
+        errors = {
+            "": (KeyError("address"), "^KeyError: 'address'$"),
+            "surrogate": (OSError("a\udc80\0b"), r"^OSError: a\\udc80.b$"),
+            "long": (OSError("é" * 1_000_000), "^OSError: é{251}$"),
+            "unprintable": (Unprintable(), "Unprintable"),
+            "unreadable": (Unreadable(), "Unreadable"),
+        }
+        for payload in list(errors)[1:]:
+            self.client.publish(self.name, payload)
+        begun, all_begun = set(), threading.Event()
+
+        def work(job: grapevine.Job) -> None:
+            begun.add(job.text)
+            if len(begun) == len(errors):
+                all_begun.set()
+            raise errors[job.text][0]
+
+        with unittest.mock.patch.object(_failure_log, "log"):
+            with self.client.work(self.name, self.name, work):
+                self.assertTrue(all_begun.wait(DEADLINE_SECONDS))
+        jobs = self.client.request("GET", f"groups/{self.name}/jobs")["jobs"]
+        self.assertEqual(len(jobs), len(errors))
+        for job in jobs:
+            self.assertRegex(job["failure"]["error"], errors[job["payload"]][1])
+
+    def test_an_overdue_job_is_still_a_plain_value(self) -> None:
+        got: concurrent.futures.Future[grapevine.Job] = concurrent.futures.Future()
+        with self.client.work(self.name, self.name, got.set_result, timeout=0.1):
+            job = got.result(DEADLINE_SECONDS)
+        while not job.overdue:
+            time.sleep(0.01)
+        self.assertTrue(pickle.loads(pickle.dumps(job)).overdue)
+        made = grapevine.Job(*dataclasses.astuple(job))
+        self.assertEqual((made, made.overdue), (job, False))
 
     def begun_failures(self) -> dict[str, Callable[[], object]]:
         """Ways to return work that fails later, by their payloads, which this publishes."""

@@ -27,9 +27,7 @@ class FailureLog:
         self.repetitions = CountLog(self._log_repetitions)
 
     def add(self, job: Job, error: BaseException) -> None:
-        text = _text_of(error)
-        if cause := error.__cause__:
-            text += f" (caused by {_text_of(cause)})"
+        text = describe(error)
         frames = traceback.walk_tb(error.__traceback__)
         stack = (type(error), *((frame.f_code.co_filename, line) for frame, line in frames))
         keys = hash(stack), hash((stack, _ADDRESS.sub("", text)))
@@ -51,6 +49,15 @@ class FailureLog:
         background_log.error(message, self._group, count, self._last_repeated)
 
 
+def describe(error: BaseException) -> str:
+    """The type, the message and the direct cause."""
+    cause = error.__cause__
+    return _text_of(error) + ("" if cause is None else f" (caused by {_text_of(cause)})")
+
+
 def _text_of(error: BaseException) -> str:
     """Unlike `str`, this survives an exception whose `__str__` fails."""
-    return "".join(traceback.format_exception_only(type(error), error)).strip()
+    try:
+        return "".join(traceback.format_exception_only(type(error), error)).strip()
+    except Exception:  # Its `__getattr__` or `__bool__` has failed.
+        return type(error).__qualname__

@@ -4,6 +4,7 @@ import base64
 import dataclasses
 import functools
 import math
+import time
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal, TypeVar
@@ -139,6 +140,12 @@ class Job(Event):
     """An event for one worker of a group. If `attempt` is above 1, it may have begun before."""
 
     attempt: int
+    _overdue_at = math.inf  # On the monotonic clock. As a field, it would show in `asdict`.
+
+    @property
+    def overdue(self) -> bool:
+        """Whether the worker's timeout has passed, so that another worker may get this job."""
+        return time.monotonic() >= self._overdue_at
 
 
 @dataclass(frozen=True)

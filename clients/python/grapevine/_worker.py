@@ -9,12 +9,13 @@ import contextvars
 import inspect
 import math
 import queue
+import time
 from collections.abc import Callable
 
 from ._background_log import background_log
 from ._django import renewing_connections
 from ._errors import Error, Refused, log
-from ._failure_log import FailureLog
+from ._failure_log import FailureLog, describe
 from ._fork import check_for_fork, start_thread
 from ._http import pauses
 from ._progress import is_final
@@ -24,6 +25,9 @@ from ._values import Job, Json, bytes_at, read
 from ._waiting import Deadline, Signal
 
 _ANSWERS_MAX = 1024  # The daemon's limit for one request. At the limit, the rest goes next.
+_ERROR_BYTES_MAX = 512  # The daemon keeps no more. At the limit, the text is cut.
+# JSON makes up to 6 bytes of one, and 256 * 512 * 6 is half of the daemon's limit for a body.
+_ANSWERS_WITH_ERRORS_MAX = 256
 _ANSWER_SECONDS_MAX = 30  # Then the request is repeated; nothing special in this value.
 
 _current_run = contextvars.ContextVar["Run | None"]("current_run", default=None)
@@ -44,6 +48,7 @@ class Worker(Part):
         if timeout is not None:
             wanted["timeout_ms"] = math.ceil(timeout * 1000)
         super().__init__(session, wanted)
+        self._timeout = timeout
         self._failures = FailureLog(group)
         self._running: set[Run] = set()
         self._unconfirmed: list[Run] = []  # Runs that have ended, in that order.
@@ -127,11 +132,15 @@ class Worker(Part):
             # The deletion of the part returns the jobs that are not started.
             if item["type"] != "job" or self._is_closing or self._error:
                 return
-            self._running.add(run := Run(self, read(Job, item, payload=bytes_at(item, "payload"))))
+            job = read(Job, item, payload=bytes_at(item, "payload"))
+            if self._timeout is not None:
+                object.__setattr__(job, "_overdue_at", time.monotonic() + self._timeout)
+            self._running.add(run := Run(self, job))
         try:
             self._start(run)
         except RuntimeError as error:  # The loop is closed, or no thread can start.
             background_log.error("grapevine: the job %s cannot start: %s", run.job.id, error)
+            run.fail(error)
             run.end()
 
     def _can_answer(self) -> bool:
@@ -157,10 +166,12 @@ class Worker(Part):
                 if self._error or is_over() or not deadline.left():
                     return
                 session_id, runs = session.id, self._unconfirmed[:_ANSWERS_MAX]
-            body = {
-                "done": [run.job.id for run in runs if run.is_done],
-                "failed": [run.job.id for run in runs if not run.is_done],
-            }
+            if not all(run.is_done for run in runs):
+                runs = runs[:_ANSWERS_WITH_ERRORS_MAX]
+            body = {"done": [run.job.id for run in runs if run.is_done]}
+            if failed := [run for run in runs if not run.is_done]:
+                body["failed"] = [run.job.id for run in failed]
+                body["errors"] = [run.error for run in failed]
             path = f"sessions/{session_id}/workers/{self._name}/answers"
             try:
                 session.http.request("POST", path, body, deadline.at_most(_ANSWER_SECONDS_MAX))
@@ -182,6 +193,7 @@ class Run:
 
     def __init__(self, worker: Worker, job: Job) -> None:
         self.worker, self.job, self.is_done = worker, job, False
+        self.error = "its task was cancelled before it began"  # Each other failure replaces this.
 
     def __enter__(self) -> Job:
         _current_run.set(self)
@@ -191,8 +203,14 @@ class Run:
         self.is_done = error is None
         if error is None or self.worker._is_inherited:  # The child of a fork has no such job.
             return False
+        self.fail(error)
         self.worker._failures.add(self.job, error)
         return isinstance(error, Exception)
+
+    def fail(self, error: BaseException) -> None:
+        """The daemon would refuse a lone surrogate, and with it all answers of the request."""
+        encoded = describe(error).encode(errors="backslashreplace")
+        self.error = encoded[:_ERROR_BYTES_MAX].decode(errors="ignore")
 
     def end(self) -> None:
         worker = self.worker

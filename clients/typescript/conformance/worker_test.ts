@@ -73,7 +73,47 @@ async function aLongCloseIsLoggedAndAnAbortedOneGoesOn(): Promise<void> {
   await client.close();
 }
 
+async function anyThrownValueReachesTheListOfJobs(): Promise<void> {
+  const fail = () => assert.fail("asked to fail");
+  const cases: [unknown, RegExp][] = [
+    [new TypeError("a", { cause: new Error("b") }), /^TypeError: a \(caused by Error: b\)$/],
+    [new Error("a\ud800\0b"), /^Error: a\ufffd.b$/],
+    [new Error("😀".repeat(100_000)), /^Error: (😀){126}$/],
+    ["a text", /^a text$/],
+    [undefined, /^undefined$/],
+    [{ code: 7 }, /^{"code":7}$/],
+    [{ message: "a", token: "secret" }, /^a$/],
+    [Object.create(null), /^an unprintable object$/],
+    [Object.assign(new Error(), { toString: fail }), /^an unprintable object$/],
+    [Object.defineProperty(new Error("a"), "cause", { get: fail }), /^Error: a$/],
+  ];
+  const client = new Client({ state: group.states[0], onError: () => {} });
+  for (const index of cases.keys()) await client.publish("thrown", String(index));
+  const begun = new Set<string>();
+  const worker = await client.work("thrown", "thrown", ({ text }) => {
+    if (begun.add(text).size === cases.length) void client.close();
+    throw cases[Number(text)]![0];
+  });
+  await worker.wait();
+  type Jobs = { jobs: { payload: string; failure: { error: string } }[] };
+  const { jobs } = await observer.request<Jobs>("GET", "groups/thrown/jobs");
+  assert.equal(jobs.length, cases.length);
+  for (const { payload, failure } of jobs) assert.match(failure.error, cases[Number(payload)]![1]);
+}
+
+async function aJobThatBlocksTheLoopSeesThatItIsOverdue(): Promise<void> {
+  await observer.publish("overdue");
+  const spin = (job: Job) => {
+    while (!job.overdue);
+  };
+  const worker = await observer.work("overdue", "overdue", spin, { timeoutMs: 100 });
+  await expectGroup("overdue", { done: 1 });
+  await worker.close();
+}
+
 try {
+  await anyThrownValueReachesTheListOfJobs();
+  await aJobThatBlocksTheLoopSeesThatItIsOverdue();
   await wrongArgumentsAreRefused();
   await onlyASecondParameterThatIsACallbackIsRefused();
   await aJobCanCloseItsClientAndStillUseIt();

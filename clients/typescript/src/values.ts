@@ -191,6 +191,11 @@ export interface Event extends Payload {
 export interface Job extends Event {
   /** Begins at 1. Above 1, the job may have begun before. */
   attempt: number;
+  /**
+   * Becomes true when the worker's timeout has passed, so that another worker may get this job.
+   * Each job that a worker gets has this getter, but a copy such as `{ ...job }` does not.
+   */
+  readonly overdue?: boolean;
 }
 
 export type Item =

@@ -2,17 +2,34 @@
 import { isGenerator } from "./arguments.js";
 import { signalOfClose } from "./closable.js";
 import { isFinalRefusal, Refused } from "./errors.js";
-import { FailureLog } from "./failure_log.js";
+import { describe, FailureLog } from "./failure_log.js";
 import { Part, type Session } from "./session.js";
 import type { Abortable, Job, WorkOptions } from "./values.js";
 import { abortable, pauseMs, sleep } from "./waiting.js";
-import { readPayload, type WireItem } from "./wire.js";
+import { encoder, readPayload, type WireItem } from "./wire.js";
 
 const ANSWERS_MAX = 1024; // The daemon's limit for one request. At the limit, the rest goes next.
+const ERROR_BYTES_MAX = 512; // The daemon keeps no more. At the limit, the text is cut.
+// JSON makes up to 6 bytes of one, and 256 * 512 * 6 is half of the daemon's limit for a body.
+const ANSWERS_WITH_ERRORS_MAX = 256;
 
-/** One delivery of a job. After a timeout, two of them can have the same id. */
-type Run = { id: string; isDone: boolean };
+/** One delivery of a job. It has an error once it has failed. */
+type Run = { id: string; error?: string };
 const idOf = (run: Run) => run.id;
+const hasFailed = (run: Run) => run.error !== undefined;
+
+/** Also replaces lone surrogates, for which the daemon would refuse the whole request. */
+function cutError(text: string): string {
+  const bytes = new Uint8Array(ERROR_BYTES_MAX);
+  return new TextDecoder().decode(bytes.subarray(0, encoder.encodeInto(text, bytes).written));
+}
+
+function answersOf(runs: Run[]): object {
+  const done = runs.filter((run) => !hasFailed(run)).map(idOf);
+  const failed = runs.filter(hasFailed);
+  if (!failed.length) return { done };
+  return { done, failed: failed.map(idOf), errors: failed.map((run) => run.error) };
+}
 
 /** Waits for all promises of an array, so that no retry runs beside them. Refuses a generator. */
 async function finish(result: unknown): Promise<void> {
@@ -28,6 +45,7 @@ export class Worker extends Part {
   readonly #running = new Set<Run>();
   readonly #unconfirmed: Run[] = []; // Runs that have ended, in that order.
   readonly #failures: FailureLog;
+  readonly #timeoutMs: number;
   #putIn?: string; // The id of the last session to which we sent the running jobs.
   #acceptedIn?: string; // The id of the last session that has accepted the worker.
   #isSending = false;
@@ -42,6 +60,7 @@ export class Worker extends Part {
   ) {
     const timeout_ms = timeoutMs === Infinity ? undefined : timeoutMs;
     super(session, "workers", { topic, group, slots: concurrency, timeout_ms });
+    this.#timeoutMs = timeoutMs ?? Infinity;
     this.#failures = new FailureLog(group, (error) => session.onError(error));
   }
 
@@ -80,13 +99,16 @@ export class Worker extends Part {
 
   async #run(job: Job): Promise<void> {
     const { id, attempt } = job;
-    const run = { id, isDone: false };
+    const run: Run = { id };
+    // A timer would not fire while the job blocks the event loop.
+    const overdueAt = performance.now() + this.#timeoutMs;
+    Object.defineProperty(job, "overdue", { get: () => performance.now() >= overdueAt });
     this.#running.add(run);
     try {
       const result = await this.work.call(undefined, job);
       if (result) await finish(result);
-      run.isDone = true;
     } catch (cause) {
+      run.error = cutError(describe(cause).text);
       this.#failures.add({ id, attempt }, cause);
     } finally {
       this.#running.delete(run);
@@ -106,10 +128,10 @@ export class Worker extends Part {
     while (this.#unconfirmed.length && this.#acceptedIn === session.id && !this.error) {
       const sessionId = session.id;
       const runs = this.#unconfirmed.slice(0, ANSWERS_MAX);
-      const ids = (isDone: boolean) => runs.filter((run) => run.isDone === isDone).map(idOf);
+      if (runs.some(hasFailed)) runs.splice(ANSWERS_WITH_ERRORS_MAX);
       const path = `sessions/${sessionId}/workers/${this.name}/answers`;
       try {
-        await session.http.request("POST", path, { done: ids(true), failed: ids(false) });
+        await session.http.request("POST", path, answersOf(runs));
         // A newer session holds these jobs as running, so it still needs the answers.
         if (session.id === sessionId) this.#unconfirmed.splice(0, runs.length);
         this.changed.notify();

@@ -25,9 +25,26 @@ final class FailureLog {
     repetitions = new CountLog(timers, count -> line.formatted(group, count, lastRepeated));
   }
 
-  void add(Job job, Throwable failure) {
+  /** Returns the failure, or a substitute with its class and stack if printing it throws. */
+  static Throwable printable(Throwable failure) {
+    try {
+      describe(failure);
+      return failure;
+    } catch (Throwable unprintable) {
+      var substitute = new RuntimeException("an unprintable " + failure.getClass().getName());
+      substitute.setStackTrace(failure.getStackTrace());
+      return substitute;
+    }
+  }
+
+  /** The type, the message and the direct cause. */
+  static String describe(Throwable failure) {
     Throwable cause = failure.getCause();
-    String text = failure + (cause == null ? "" : " (caused by " + cause + ")");
+    return failure + (cause == null ? "" : " (caused by " + cause + ")");
+  }
+
+  void add(Job job, Throwable failure) {
+    String text = describe(failure);
     int stackHash = failure.getClass().hashCode() ^ Arrays.hashCode(failure.getStackTrace());
     boolean isStackNew;
     boolean isNew;

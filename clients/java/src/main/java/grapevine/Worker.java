@@ -1,6 +1,12 @@
 package grapevine;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import grapevine.GrapevineException.Refused;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -18,12 +24,16 @@ import java.util.concurrent.locks.LockSupport;
 public final class Worker extends Part {
   // The daemon's limit. At the limit, another request follows.
   private static final int ANSWERS_PER_REQUEST_MAX = 1024;
+  // The daemon keeps no more. At the limit, the text is cut.
+  private static final int ERROR_BYTES_MAX = 512;
+  // JSON makes up to 6 bytes of one, and 256 * 512 * 6 is half of the daemon's limit for a body.
+  private static final int ANSWERS_WITH_ERRORS_MAX = 256;
   private static final ThreadLocal<Session> SESSION_OF_JOB = new ThreadLocal<>();
   private final String group;
   private final Task task;
+  private final Duration timeout; // Null without one.
   private final FailureLog failures;
   private final ExecutorService threads = Executors.newCachedThreadPool(Session::thread);
-  // After a timeout, one id can run twice.
   private final Set<Job> running = Collections.newSetFromMap(new IdentityHashMap<>());
   private final List<Answer> answers = new ArrayList<>(); // Not confirmed yet, oldest first.
   private String claimedIn = ""; // The last stream that got the list of running jobs.
@@ -46,13 +56,14 @@ public final class Worker extends Part {
     Future<?> start(Job job) throws Exception;
   }
 
-  private record Answer(String id, boolean isDone) {}
+  private record Answer(String id, boolean isDone, String errorText) {}
 
   Worker(Session session, String topic, String group, Task task, WorkOptions options) {
     super(session, "workers", options.fields);
     wanted.putAll(Map.of("topic", topic, "group", group));
     this.group = group;
     this.task = task;
+    timeout = wanted.get("timeout_ms") instanceof Long ms ? Duration.ofMillis(ms) : null;
     failures = new FailureLog(session.http.deadline, group);
   }
 
@@ -153,6 +164,7 @@ public final class Worker extends Part {
   void take(Json item) {
     if (!item.text("type").equals("job") || closer != null || error != null) return;
     var job = new Job(Subscription.readEvent(item), (int) item.number("attempt"));
+    if (timeout != null) job.becomeOverdueAt(TimeLimit.after(timeout));
     threads.execute(() -> run(job));
     running.add(job);
   }
@@ -161,20 +173,31 @@ public final class Worker extends Part {
     SESSION_OF_JOB.set(session);
     String id = job.event().id();
     boolean isDone = false;
+    String errorText = "";
     try {
       task.run(job);
       isDone = true;
-    } catch (Exception | Error failure) {
+    } catch (Throwable thrown) {
+      Throwable failure = FailureLog.printable(thrown);
+      errorText = cutError(FailureLog.describe(failure));
       failures.add(job, failure);
     } finally {
       Thread.interrupted(); // A flag that the task has left would end the request.
       synchronized (lock) {
         running.remove(job);
-        answers.add(new Answer(id, isDone));
+        answers.add(new Answer(id, isDone, errorText));
         if (closer != null) lock.notifyAll();
       }
       sendAnswers();
     }
+  }
+
+  /** Also replaces lone surrogates, which UTF-8 cannot have. */
+  private static String cutError(String text) {
+    var bytes = ByteBuffer.allocate(ERROR_BYTES_MAX);
+    var encoder = UTF_8.newEncoder().onMalformedInput(CodingErrorAction.REPLACE);
+    encoder.encode(CharBuffer.wrap(text), bytes, true);
+    return UTF_8.decode(bytes.flip()).toString();
   }
 
   /** Returns at once if another thread is sending: that one sends the new answers next. */
@@ -191,6 +214,9 @@ public final class Worker extends Part {
         if (!isSending) return;
         streamId = claimedIn;
         batch = List.copyOf(answers.subList(0, Math.min(answers.size(), ANSWERS_PER_REQUEST_MAX)));
+      }
+      if (!batch.stream().allMatch(Answer::isDone)) {
+        batch = batch.subList(0, Math.min(batch.size(), ANSWERS_WITH_ERRORS_MAX));
       }
       if (post(streamId, batch)) errors = 0;
       else LockSupport.parkNanos(Http.pauseMs(errors++) * 1_000_000);
@@ -209,9 +235,14 @@ public final class Worker extends Part {
     var done = new ArrayList<String>();
     var failed = new ArrayList<String>();
     batch.forEach(answer -> (answer.isDone ? done : failed).add(answer.id));
+    var errors = batch.stream().filter(answer -> !answer.isDone).map(Answer::errorText).toList();
+    Map<String, Object> body =
+        failed.isEmpty()
+            ? Map.of("done", done)
+            : Map.of("done", done, "failed", failed, "errors", errors);
     String path = "sessions/" + streamId + "/workers/" + name + "/answers";
     try {
-      session.http.once("POST", path, Map.of("done", done, "failed", failed), session.limit());
+      session.http.once("POST", path, body, session.limit());
     } catch (RuntimeException failure) {
       if (error == null) recover(streamId, failure);
       return false;
