@@ -51,6 +51,8 @@ class Relay(socketserver.ThreadingTCPServer):
         self.hidden_routes: set[str] = set()  # The daemon answers these with 404.
         self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
         self.may_confirm.set()
+        self.may_answer = threading.Event()  # While it is clear, a worker's answers are delayed.
+        self.may_answer.set()
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
         self.is_busy = False  # Once: answers a publish with 429.
         self.busy_until = 0.0
@@ -115,6 +117,8 @@ class _Connection(socketserver.BaseRequestHandler):
         if b"/confirm HTTP" in data:
             relay.counts["confirms"] += 1
             relay.may_confirm.wait()
+        if b"/answers HTTP" in data:
+            relay.may_answer.wait()
         if b"/progress HTTP" in data and not self._admit_report(data := self._complete(data)):
             return self._intercept(data, _AWAY)
         for route in relay.hidden_routes:

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import random
+import re
 import secrets
 import shutil
 import signal
@@ -120,8 +121,10 @@ class World(contextlib.ExitStack):
     def port(self, on: str) -> int:
         return int(self._runs[on]["http"].rpartition(":")[2])
 
-    def publish(self, on: str, topic: str, payload: str) -> None:
-        self.http(on, "events", "POST", {"topic": topic, "payload": payload})
+    def publish(self, on: str, topic: str, payload: str, repeat: int = 1, count: int = 1) -> None:
+        """`repeat` multiplies the payload, and `count` the event."""
+        for _ in range(count):
+            self.http(on, "events", "POST", {"topic": topic, "payload": payload * repeat})
 
     def numbers(self, on: str, first: int, last: int, size: int) -> None:
         """Publishes them to the topic n, with zeros in front."""
@@ -150,11 +153,18 @@ class World(contextlib.ExitStack):
         groups = self.http(on, "groups")["groups"]
         return next((each for each in groups if each["name"] == name), None)
 
-    def blocked_job(self, on: str, name: str) -> Any:
-        """The group, when the first attempt of its job "block" has ended."""
+    def job_errors(self, on: str, name: str, pattern: str) -> list[str]:
+        """The last errors of unfinished jobs: the pattern's group if all matches, else the text."""
+        jobs = self.http(on, f"groups/{name}/jobs")["jobs"]
+        errors = (each["failure"]["error"] for each in jobs if each.get("failure"))
+        return [found[1] if (found := re.fullmatch(pattern, each)) else each for each in errors]
+
+    def blocked_jobs(self, on: str, name: str, count: int) -> Any:
+        """The group, when so many jobs are done or one has failed."""
 
         def has_ended() -> bool:
-            return any(self.group(on, name)[count] for count in ("done", "failed"))
+            group = self.group(on, name)
+            return bool(group["done"] >= count or group["failed"])
 
         expect(has_ended, True, _BLOCK_SECONDS + WAIT_SECONDS)
         return self.group(on, name)
@@ -314,6 +324,13 @@ class World(contextlib.ExitStack):
 
     def release_reports(self, relay: str) -> None:
         self._relays[relay].may_report.set()
+
+    def hold_answers(self, relay: str) -> None:
+        self._relays[relay].may_answer.clear()
+        self.callback(self.release_answers, relay)
+
+    def release_answers(self, relay: str) -> None:
+        self._relays[relay].may_answer.set()
 
     def heartbeats(self, relay: str, count: int) -> None:
         """Waits until the stream has brought so many more."""

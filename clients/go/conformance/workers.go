@@ -19,6 +19,7 @@ import (
 type jobNotes struct {
 	mutex         sync.Mutex
 	begun         []string
+	overdue       []string
 	running, peak int
 }
 
@@ -33,7 +34,7 @@ func notesOf(group string) *jobNotes {
 
 func work(l line) (*gv.Worker, error) {
 	notes := notesOf(l.Group)
-	return client.Work(ctx, l.Topic, l.Group, func(_ context.Context, job gv.Job) error {
+	return client.Work(ctx, l.Topic, l.Group, func(ctx context.Context, job gv.Job) error {
 		payload := describe(job.Payload)
 		notes.begin(fmt.Sprint(payload, " ", job.Attempt))
 		defer notes.end()
@@ -45,7 +46,11 @@ func work(l line) (*gv.Worker, error) {
 			pause := "kill -STOP $PPID; sleep 47; kill -CONT $PPID; sleep 1"
 			return exec.Command("sh", "-c", pause).Run()
 		}
-		for job.Attempt == 1 && strings.HasPrefix(payload, "hold") {
+		for isNoted := false; job.Attempt == 1 && strings.HasPrefix(payload, "hold"); {
+			if !isNoted && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				isNoted = true
+				notes.addOverdue(payload)
+			}
 			if _, err := os.Stat(filepath.Join(l.Gates, payload)); err == nil {
 				break
 			}
@@ -64,6 +69,12 @@ func (n *jobNotes) begin(text string) {
 	}
 }
 
+func (n *jobNotes) addOverdue(payload string) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.overdue = append(n.overdue, payload)
+}
+
 func (n *jobNotes) end() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -73,7 +84,8 @@ func (n *jobNotes) end() {
 func (n *jobNotes) report() map[string]any {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	begun := append([]string{}, n.begun...)
+	begun, overdue := append([]string{}, n.begun...), append([]string{}, n.overdue...)
 	sort.Strings(begun)
-	return map[string]any{"begun": begun, "running": n.running, "peak": n.peak}
+	sort.Strings(overdue)
+	return map[string]any{"begun": begun, "overdue": overdue, "running": n.running, "peak": n.peak}
 }

@@ -6,13 +6,16 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 
 /** Runs and notes the jobs that the driver gets in one group. */
 final class JobNotes {
   private final List<String> begun = new ArrayList<>();
+  private final Set<String> overdue = new ConcurrentSkipListSet<>();
   private int running;
   private int peak;
 
@@ -30,7 +33,10 @@ final class JobNotes {
         String pause = "kill -STOP $PPID; sleep 47; kill -CONT $PPID; sleep 1";
         new ProcessBuilder("sh", "-c", pause).start().waitFor();
       }
-      while (payload.startsWith("hold") && !Files.exists(gates.resolve(payload))) Thread.sleep(10);
+      while (payload.startsWith("hold") && !Files.exists(gates.resolve(payload))) {
+        if (job.isOverdue()) overdue.add(payload);
+        Thread.sleep(10);
+      }
     } finally {
       synchronized (this) {
         running--;
@@ -50,6 +56,8 @@ final class JobNotes {
   }
 
   synchronized Map<String, Object> report() {
-    return Map.of("begun", begun.stream().sorted().toList(), "running", running, "peak", peak);
+    var sorted = begun.stream().sorted().toList();
+    return Map.of(
+        "begun", sorted, "overdue", List.copyOf(overdue), "running", running, "peak", peak);
   }
 }

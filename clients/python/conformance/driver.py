@@ -81,12 +81,20 @@ class Jobs:
 
     def __init__(self) -> None:
         self.begun: list[str] = []
+        self.overdue: set[str] = set()
         self.running = self.peak = 0
         self.lock = threading.Lock()
 
     @contextlib.contextmanager
     def noting(self, job: grapevine.Job, gates: str) -> Iterator[Callable[[], bool]]:
         """Gives a function that says whether the job must still wait."""
+
+        def is_held() -> bool:
+            if job.overdue:
+                with self.lock:
+                    self.overdue.add(job.text)
+            return not os.path.exists(f"{gates}/{job.text}")
+
         with self.lock:
             self.begun.append(f"{describe(job.payload)} {job.attempt}")
             self.running += 1
@@ -97,7 +105,7 @@ class Jobs:
             if job.attempt == 1 and job.text == "block":
                 ctypes.PyDLL(None).sleep(47)  # This keeps the interpreter's lock.
             holds = job.attempt == 1 and job.text.startswith("hold")
-            yield lambda: holds and not os.path.exists(f"{gates}/{job.text}")
+            yield lambda: holds and is_held()
         finally:
             with self.lock:
                 self.running -= 1
@@ -236,7 +244,8 @@ class Driver:
                 return len(set(await asyncio.gather(*calls)))
             case "jobs":
                 jobs = self.jobs[given["group"]]
-                return {"begun": sorted(jobs.begun), "running": jobs.running, "peak": jobs.peak}
+                counts = {"running": jobs.running, "peak": jobs.peak}
+                return {"begun": sorted(jobs.begun), "overdue": sorted(jobs.overdue), **counts}
             case "members":
                 return [f"{each.name} {each.status}" for each in await done(self.client.members())]
             case "lookup_each":

@@ -116,10 +116,12 @@ function echo(query: gv.Query): Uint8Array {
 }
 
 /** What the workers of each group have done. */
-const jobs: Record<string, { begun: string[]; running: number; peak: number }> = {};
-const jobsOf = (l: Line) => (jobs[l.group] ??= { begun: [], running: 0, peak: 0 });
+type JobNotes = { begun: string[]; overdue: string[]; running: number; peak: number };
+const jobs: Record<string, JobNotes> = {};
+const jobsOf = (l: Line) => (jobs[l.group] ??= { begun: [], overdue: [], running: 0, peak: 0 });
 
-async function doJob(l: Line, { payload, text, attempt }: gv.Job): Promise<void> {
+async function doJob(l: Line, job: gv.Job): Promise<void> {
+  const { payload, text, attempt } = job;
   const noted = jobsOf(l);
   noted.begun.push(`${letters(payload)} ${attempt}`);
   noted.peak = Math.max(noted.peak, ++noted.running);
@@ -130,7 +132,10 @@ async function doJob(l: Line, { payload, text, attempt }: gv.Job): Promise<void>
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 47_000);
       await sleep(10); // The overdue timers run before the job ends.
     }
-    while (text.startsWith("hold") && !existsSync(`${l.gates}/${text}`)) await sleep(10);
+    while (text.startsWith("hold") && !existsSync(`${l.gates}/${text}`)) {
+      if (job.overdue && !noted.overdue.includes(text)) noted.overdue.push(text);
+      await sleep(10);
+    }
   } finally {
     noted.running--;
   }
@@ -220,7 +225,7 @@ const commands: Record<string, (l: Line) => unknown> = {
     keep(l, await client.work(l.topic, l.group, (job) => beginJob(l, job), options));
   },
   declare: (l) => client.declare(l.topic, l.group, { fromNow: l.from_now }),
-  jobs: (l) => ({ ...jobsOf(l), begun: jobsOf(l).begun.sort() }),
+  jobs: (l) => ({ ...jobsOf(l), begun: jobsOf(l).begun.sort(), overdue: jobsOf(l).overdue.sort() }),
   subscribe: async (l) => keep(l, await client.subscribe({ ...l, fromOldest: l.from_oldest })),
   next: async (l) => describe((await subscription(l).next()).value),
   tally,
