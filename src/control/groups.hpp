@@ -154,11 +154,12 @@ public:
         const std::string& name) const = 0;
     virtual Outcome<JobList> list_jobs(const std::string& name, const JobFilter& filter) = 0;
     virtual Outcome<JobView> show_job(const std::string& name, const EventId& id) = 0;
-    /// These two return how many jobs they have changed. A refusal changes none.
+    /// These two say how many jobs they have changed. A refusal changes none.
     virtual Outcome<std::uint64_t> retry_jobs(const std::string& name,
                                               const JobSelection& jobs) = 0;
-    virtual Outcome<std::uint64_t> delete_jobs(const std::string& name,
-                                               const JobSelection& jobs) = 0;
+    /// `reply` is called when the disk has the deletion.
+    virtual void delete_jobs(const std::string& name, const JobSelection& jobs,
+                             std::function<void(Outcome<std::uint64_t>)> reply) = 0;
 };
 
 }  // namespace grapevine::control

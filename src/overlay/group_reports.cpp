@@ -131,7 +131,8 @@ std::optional<GroupWatch::Failing> GroupWatch::find_failing(Instant now,
     const bool do_all_fail = is_failing && streak.jobs() >= kFailingJobsOfPage;
     const Failing::Extent extent = status.is_parking_full ? parking_full
                                    : do_all_fail          ? all_jobs
-                                                          : some_jobs;
+                                   : status.failing > 1   ? some_jobs
+                                                          : one_job;
     const wire::JobFailure* latest = nullptr;
     for (const wire::StreamId& id : group.streams().open_ids()) {
         const protocol::GroupStream& stream = group.streams().at(id);
@@ -149,7 +150,8 @@ std::optional<GroupWatch::Failing> GroupWatch::find_failing(Instant now,
 
 std::string GroupWatch::text_of(const Failing& failing) {
     constexpr std::size_t kErrorBytes = 120;
-    constexpr std::array kWhat = {"has a job that keeps failing", "fails all its jobs",
+    constexpr std::array kWhat = {"has a job that keeps failing",
+                                  "has jobs that keep failing, for example", "fails all its jobs",
                                   "can park no more jobs, so later ones wait"};
     std::string error = failing.example.error;
     shorten(error, kErrorBytes);
@@ -196,8 +198,9 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
         }
         if (auto failing = find_failing(now, *each, status, find_value(had_failing, id))) {
             add(group_job_failing, text_of(*failing),
-                fmt::format("repair the cause, or delete the jobs; see: grapevine jobs {}",
-                            group.name));
+                fmt::format(
+                    "repair the cause and retry the jobs, or delete them; see: grapevine jobs {}",
+                    group.name));
             const bool pages = failing->extent == Failing::Extent::parking_full ||
                                (failing->extent == Failing::Extent::all_jobs &&
                                 each->streak().length(now) >= kFailingPageTime);
@@ -205,7 +208,8 @@ void GroupWatch::add_conditions(Instant now, const Overlay& overlay,
             failing_.emplace(id, *std::move(failing));
         }
         if (const auto slow = find_slow_job(now, each->workers()))
-            add(group_job_slow, *slow, "if the worker hangs, restart it, and give it a timeout");
+            add(group_job_slow, *slow,
+                "if the worker hangs, restart it; with a timeout, another worker gets the job");
         if (auto impairment = find_impairment(overlay, now, *each, status))
             add(group_impaired, impairment->message, std::move(impairment->cure));
     }

@@ -36,8 +36,8 @@ public:
 
 private:
     struct Failing {
-        enum class Extent : std::uint8_t { some_jobs, all_jobs, parking_full };
-        Extent extent = Extent::some_jobs;
+        enum class Extent : std::uint8_t { one_job, some_jobs, all_jobs, parking_full };
+        Extent extent = Extent::one_job;
         /// It stays while its job is unfinished, because errors often differ in each attempt.
         wire::JobFailure example{};
     };

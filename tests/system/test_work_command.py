@@ -136,7 +136,7 @@ def test_a_worker_waits_for_a_daemon_that_starts_later(host: Host) -> None:
 def test_a_person_finds_retries_and_deletes_a_failing_job_on_another_host(host: Host) -> None:
     other = host.enter_context(Daemon("--name", "web-2", "--bind", "127.0.0.1:0", *NO_DEATHS,
                                       "--join", host.daemon.ok("invite").strip()))
-    host.work(r"! grep -q 4711 || { printf 'reading\nno \377 address\n\n' >&2; exit 3; }")
+    host.work(r"! grep -q 4711 || { printf 'reading\nno \377 address%2000s\n\n' x >&2; exit 3; }")
     eventually(lambda: "mailers" in other.ok("groups"))
     long_payload = "\u00e4" * 200 + " order 4711"
     host.publish("order 1", long_payload, "order 2")
@@ -154,11 +154,11 @@ def test_a_person_finds_retries_and_deletes_a_failing_job_on_another_host(host: 
     [job] = eventually(retry_until_parked, host.logs)
     assert re.fullmatch("exit code 3: no .+ address", job["failure"]["error"])
     assert job["failure"]["host"] == "web-1"
-    assert b"reading\nno \xff address\n" in (host.folder / "worker.log").read_bytes()
+    assert b"reading\nno \xff address  " in (host.folder / "worker.log").read_bytes()
     assert job["payload"] == "\u00e4" * 128
     assert "exit code 3" in other.ok("jobs", "mailers")
     assert long_payload in other.ok("jobs", "mailers", job_id)
-    assert other.run("jobs", "mailers", job_id, job_id + "0", "--delete")[0] == NOT_FOUND
+    becomes(lambda: other.run("jobs", "mailers", job_id, job_id + "0", "--delete")[0], NOT_FOUND)
     limited = other.ok("token", "create", "shop", "--scope", "publish", "--topic", "other").strip()
     assert "--topic" in other.run("jobs", "mailers", job_id, "--delete", "--overlay", "demo",
                                   "--token", limited)[2]
@@ -216,6 +216,19 @@ def test_a_restart_of_the_daemon_repeats_no_job(host: Host, number: signal.Signa
     host.finish("b")
     becomes(lambda: host.figures("waiting", "running"), [0, 0], host.logs)
     host.await_started("a", "b", "c")
+
+
+def test_a_deleted_job_stays_deleted_through_a_crash(host: Host) -> None:
+    host.daemon.ok("declare", "order.*", "mailers")
+    host.publish("a", "b")
+
+    def listed() -> list[dict[str, Any]]:
+        return list(json.loads(host.daemon.ok("jobs", "mailers", "--json"))["jobs"])
+
+    host.daemon.ok("jobs", "mailers", listed()[1]["id"], "--delete")
+    host.daemon.stop(signal.SIGKILL)
+    host.daemon.start()
+    assert [job["payload"] for job in eventually(listed)] == ["a"]
 
 
 def test_a_refusal_of_the_daemon_ends_the_worker(host: Host) -> None:

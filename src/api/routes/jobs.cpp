@@ -98,7 +98,16 @@ void handle_show_job(Service& service, const CallPointer& call) {
         });
 }
 
-template <auto Change>
+enum class JobChange : std::uint8_t { retry, deletion };
+
+Outcome<void> permit_group(const WriteLimits& limits, const control::OverlayJobs& jobs,
+                           const std::string& name) {
+    for (const std::string& pattern : GV_TRY(jobs.patterns_of(name)))
+        GV_TRY_VOID(limits.permit_pattern(pattern));
+    return {};
+}
+
+template <JobChange Change>
 void handle_change_jobs(Service& service, const CallPointer& call) {
     auto selection = decode<control::JobSelection>(call->request.body);
     if (!selection) return call->refuse(selection.error());
@@ -109,10 +118,15 @@ void handle_change_jobs(Service& service, const CallPointer& call) {
     }
     ask(service, call,
         [name = call->path_value("group"), selection = *std::move(selection),
-         limits = call->caller.limits()](control::OverlayJobs& jobs) -> Outcome<ChangedJobs> {
-            for (const std::string& pattern : GV_TRY(jobs.patterns_of(name)))
-                GV_TRY_VOID(limits.permit_pattern(pattern));
-            return ChangedJobs{GV_TRY((jobs.*Change)(name, selection))};
+         limits = call->caller.limits()](control::OverlayJobs& jobs,
+                                         control::Reply<ChangedJobs> reply) {
+            const auto count = [reply](const Outcome<std::uint64_t>& changed) {
+                changed ? reply(ChangedJobs{*changed}) : reply(std::unexpected(changed.error()));
+            };
+            if (const auto permitted = permit_group(limits, jobs, name); !permitted)
+                return reply(std::unexpected(permitted.error()));
+            if (Change == JobChange::retry) return count(jobs.retry_jobs(name, selection));
+            jobs.delete_jobs(name, selection, count);
         });
 }
 
@@ -131,13 +145,15 @@ Routes job_routes() {
             .about("Show one unfinished job", "With its whole payload.")
             .answers<control::JobView>(),
         Route("POST /v1/overlays/{overlay}/groups/{group}/retries", "retryJobs", Access::publish,
-              handle_change_jobs<&control::OverlayJobs::retry_jobs>)
+              handle_change_jobs<JobChange::retry>)
             .about("Try failed jobs again now", "It counts those that rested after a failure.")
             .takes<control::JobSelection>()
             .answers<ChangedJobs>(),
         Route("POST /v1/overlays/{overlay}/groups/{group}/deletions", "deleteJobs", Access::publish,
-              handle_change_jobs<&control::OverlayJobs::delete_jobs>)
-            .about("Delete jobs", "A running job is not stopped, but is not tried again.")
+              handle_change_jobs<JobChange::deletion>)
+            .about("Delete jobs",
+                   "A running job is not stopped, but is not tried again. The response waits for "
+                   "the disk.")
             .takes<control::JobSelection>()
             .answers<ChangedJobs>(),
     };

@@ -113,9 +113,9 @@ public:
         asked_.emplace_back(jobs);
         return jobs.ids.size();
     }
-    Outcome<std::uint64_t> delete_jobs(const std::string& name,
-                                       const control::JobSelection& jobs) override {
-        return retry_jobs(name, jobs);
+    void delete_jobs(const std::string& name, const control::JobSelection& jobs,
+                     control::Reply<std::uint64_t> reply) override {
+        reply(retry_jobs(name, jobs));
     }
 
     control::OverlayView view() const override { return overlay("a"); }

@@ -65,8 +65,14 @@ std::string job_page(const json::value& job, const Paint& paint) {
         add("error", safe_text(error_of_job(job)));
     }
     const bool is_text = string_at(job, "payload_base64").empty();
-    add("payload", is_text ? safe_lines(string_at(job, "payload")) : show_job_payload(job, paint));
+    add("payload", is_text ? safe_lines(string_at(job, "payload"))
+                           : show_job_payload(job, paint) + "; --json has it as base64");
     return page;
+}
+
+/// The daemon does not have the job in memory, and may be fetching it.
+bool is_lacked(const Failure& failure) {
+    return failure.problem.ends_with(":conflict") || failure.problem.ends_with(":unavailable");
 }
 
 struct JobsCommand : OverlayCommand {
@@ -109,7 +115,8 @@ private:
         const auto count_gaps = [](const json::value& list) {
             return number_at(list, "lacking") +
                    std::ranges::count_if(items_at(list, "jobs"), [](const json::value& job) {
-                       return text_at(job, "state") == "parked" &&
+                       const int running = text_at(job, "state") == "running" ? 1 : 0;
+                       return number_at(job, "attempts") > running &&
                               !value_at(job, "failure").is_object();
                    });
         };
@@ -145,9 +152,7 @@ private:
     Attempt<void> show() {
         const std::string job_path = path("jobs/" + percent_encoded(ids->front()));
         auto job = remote.get(job_path);
-        const bool is_lacking =
-            job ? value_at(*job, "age_ms").is_null() : job.error().code == ExitCode::not_found;
-        if (is_lacking) {
+        if (job ? value_at(*job, "age_ms").is_null() : is_lacked(job.error())) {
             GV_TRY(fetch_list());
             job = remote.get(job_path);
         }
@@ -160,9 +165,15 @@ private:
                         "give its ID, or --parked for all parked jobs");
         json::object selection{{"all_parked", true}};
         if (!*parked) selection = {{"ids", json::array(ids->begin(), ids->end())}};
-        const auto done =
-            GV_TRY(remote.send("POST", path(*erase ? "deletions" : "retries"), selection));
-        return print(done, [&](const json::value& answer, const Paint&) {
+        const auto send = [&] {
+            return remote.send("POST", path(*erase ? "deletions" : "retries"), selection);
+        };
+        auto done = send();
+        if (!done && is_lacked(done.error())) {
+            GV_TRY(fetch_list());
+            done = send();
+        }
+        return print(GV_TRY(std::move(done)), [&](const json::value& answer, const Paint&) {
             const std::int64_t count = number_at(answer, "count");
             const std::int64_t others = std::ssize(*ids) - count;
             if (*erase) return fmt::format("deleted {}\n", counted(count, "job"));
@@ -180,8 +191,8 @@ void add_jobs(Commands& commands) {
                               R"(Examples:
   grapevine jobs mailers
   grapevine jobs mailers --find 4711
-  grapevine jobs mailers 3f9c0a51d2e47b86-1-42             one job, with its whole payload
-  grapevine jobs mailers 3f9c0a51d2e47b86-1-42 --delete
+  grapevine jobs mailers 3f9c0a51d2e47b86-1799554220-42      one job, with its payload
+  grapevine jobs mailers 3f9c0a51d2e47b86-1799554220-42 --delete
   grapevine jobs mailers --parked --retry-now
 
 A job is parked after five failures, and is then tried ever more rarely. HOST is where a job runs,

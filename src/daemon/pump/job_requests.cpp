@@ -9,6 +9,19 @@
 #include "runtime/log.hpp"
 
 namespace grapevine::daemon {
+namespace {
+
+std::unexpected<Refusal> refuse_unsaved_deletion() {
+    return refuse(Refusal::Code::unknown_outcome,
+                  "the jobs are deleted, but the disk has not stored that",
+                  "see grapevine status; after a crash, delete them again if they are listed");
+}
+
+}  // namespace
+
+JobRequests::~JobRequests() {
+    for (const Deletion& deletion : deletions_) deletion.reply(refuse_unsaved_deletion());
+}
 
 Outcome<std::vector<wire::GroupId>> JobRequests::groups_named(const std::string& name) const {
     std::vector<wire::GroupId> ids;
@@ -43,6 +56,30 @@ Outcome<control::JobList> JobRequests::list_jobs(const std::string& name,
     return overlay::list_jobs(node(), pump_.loop.now(), ids, filter);
 }
 
+Refusal JobRequests::why_unknown(const std::string& name, const std::vector<wire::GroupId>& ids,
+                                 const protocol::EventKey& job) const {
+    const std::string id = control::format_event_id(id_of(job));
+    const std::uint64_t sequence = job.sequence.value();
+    for (const wire::GroupId each : ids) {
+        const protocol::Group& group = *node().groups().all().at(each);
+        if (group.status(pump_.loop.now()).is_catching_up) {
+            return {Refusal::Code::unavailable,
+                    fmt::format("this daemon may not know all jobs of '{}' yet", name),
+                    "try again in a few seconds", "job"};
+        }
+        const protocol::GroupStream* const stream = group.streams().find(job.stream);
+        const auto hole = stream != nullptr ? stream->state.hole_from(sequence) : std::nullopt;
+        if (!hole || hole->first != sequence) continue;
+        return {Refusal::Code::conflict,
+                fmt::format("this host has only the oldest jobs of '{}' in memory, and not {}",
+                            name, id),
+                "try again when grapevine jobs finds it", "job"};
+    }
+    return {Refusal::Code::not_found,
+            fmt::format("the group '{}' has no unfinished job {}", name, id),
+            "it may be done; see: grapevine jobs " + name, "job"};
+}
+
 Outcome<std::vector<JobRequests::Target>> JobRequests::select(const std::string& name,
                                                               const control::JobSelection& jobs) {
     const auto ids = GV_TRY(look_at(name));
@@ -52,12 +89,7 @@ Outcome<std::vector<JobRequests::Target>> JobRequests::select(const std::string&
         const protocol::EventKey job = GV_TRY(event_key_of(wanted));
         const auto group = std::ranges::find_if(
             ids, [&](wire::GroupId id) { return overlay::knows_job(*groups.at(id), job); });
-        if (group == ids.end()) {
-            return refuse(Refusal::Code::not_found,
-                          fmt::format("the group '{}' has no unfinished job {} on this host", name,
-                                      control::format_event_id(wanted)),
-                          "it may be done; see: grapevine jobs " + name, "job");
-        }
+        if (group == ids.end()) return std::unexpected(why_unknown(name, ids, job));
         targets.emplace_back(*group, job);
     }
     for (const wire::GroupId id : jobs.is_all_parked ? ids : std::vector<wire::GroupId>()) {
@@ -98,8 +130,8 @@ Outcome<std::uint64_t> JobRequests::retry_jobs(const std::string& name,
     return static_cast<std::uint64_t>(count);
 }
 
-Outcome<std::uint64_t> JobRequests::delete_jobs(const std::string& name,
-                                                const control::JobSelection& jobs) {
+Outcome<JobRequests::Deletion> JobRequests::finish_jobs(const std::string& name,
+                                                        const control::JobSelection& jobs) {
     constexpr std::size_t kLoggedIds = 20;
     GV_TRY_VOID(pump_.overlay.gates().check_may_change());
     const auto targets = GV_TRY(select(name, jobs));
@@ -120,8 +152,15 @@ Outcome<std::uint64_t> JobRequests::delete_jobs(const std::string& name,
                       "job");
     }
     const Instant now = pump_.loop.now();
+    Deletion deletion{.count = targets.size(), .until = now + protocol::JobDisk::kTimeout};
     const auto delete_all = [&](const auto& groups) {
-        for (const auto& [group, job] : targets) groups->at(group).dispatcher().finish(now, job);
+        for (const auto& [id, job] : targets) {
+            protocol::Group& group = groups->at(id);
+            group.dispatcher().finish(now, job);
+            deletion.versions[{id, job.stream}] = group.streams().at(job.stream).state.version();
+        }
+        for (const auto& [place, version] : deletion.versions)
+            groups->at(place.first).writer().save(place.second);
     };
     delete_all(pump_.overlay.node(now)->groups(now));
     pump_.drain();
@@ -130,7 +169,30 @@ Outcome<std::uint64_t> JobRequests::delete_jobs(const std::string& name,
                            pump_.overlay.settings().name, targets.size(), name, logged,
                            targets.size() > kLoggedIds ? " and more" : "");
     }
-    return targets.size();
+    return deletion;
+}
+
+void JobRequests::delete_jobs(const std::string& name, const control::JobSelection& jobs,
+                              control::Reply<std::uint64_t> reply) {
+    auto deletion = finish_jobs(name, jobs);
+    if (!deletion) return reply(std::unexpected(deletion.error()));
+    deletion->reply = std::move(reply);
+    deletions_.push_back(*std::move(deletion));
+    respond();
+}
+
+void JobRequests::respond() {
+    const auto is_saved = [this](const auto& entry) {
+        const auto& [place, version] = entry;
+        const auto* const group = find_value(node().groups().all(), place.first);
+        return group == nullptr || (*group)->writer().has_saved(place.second, version);
+    };
+    deletions_.remove_if([&](const Deletion& deletion) {
+        const bool is_stored = std::ranges::all_of(deletion.versions, is_saved);
+        if (!is_stored && pump_.loop.now() < deletion.until) return false;
+        is_stored ? deletion.reply(deletion.count) : deletion.reply(refuse_unsaved_deletion());
+        return true;
+    });
 }
 
 }  // namespace grapevine::daemon

@@ -341,6 +341,7 @@ void Pump::settle() {
     if (!news_.empty()) pass_news();
     parts_->groups.flush();
     parts_->jobs.respond();
+    parts_->job_requests.respond();
     auto report = path_reporter_.look(loop_.now(), *overlay_);
     if (report && sinks_.paths) sinks_.paths(*std::move(report));
     if (const auto& twin = overlay_->twins().yielded_to(); twin && sinks_.displaced)

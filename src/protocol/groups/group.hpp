@@ -90,6 +90,7 @@ public:
     [[nodiscard]] const GroupHosts& hosts() const { return hosts_; }
     [[nodiscard]] const Workers& workers() const { return workers_; }
     [[nodiscard]] const GroupStreams& streams() const { return streams_; }
+    [[nodiscard]] const JobWriter& writer() const { return writer_; }
     [[nodiscard]] const JobCopies& copies() const { return copies_; }
     [[nodiscard]] const FailureExchange& failures() const { return failures_; }
     [[nodiscard]] const FailureStreak& streak() const { return streak_; }

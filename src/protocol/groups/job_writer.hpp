@@ -19,6 +19,7 @@ namespace grapevine::protocol {
 ///     a job of which we are a standby  within a second if unfinished; at once if it is awaited
 ///     the state of a stream            twice a second while it changes, if we have its jobs
 ///     the failures of parked jobs      with the state
+///     a deletion by a person           at once, with the state
 ///     the state of all streams         at a clean stop
 ///
 /// Only finished jobs are erased, in the commit of the state that says so. The state is erased when
@@ -38,6 +39,8 @@ public:
     void handle(Instant now, MemberId from, const wire::JobStored& request);
     /// Stores all that has changed with the next commit.
     void save_now();
+    /// Stores the state of this stream with the next commit, also if we have none of its jobs.
+    void save(const wire::StreamId& stream) { request_state(streams_.at(stream)); }
     /// Like `save_now`, but also for the streams of which we have no jobs, and for later changes.
     void close(Instant now);
     void advance(Instant now);
@@ -49,6 +52,11 @@ public:
 
     /// Whether our disk has all of our own jobs up to this event, as far as `JobSettings` asks.
     [[nodiscard]] bool has_stored(const EventKey& event) const;
+    /// Whether our disk has the state of the stream in this version, or a later one.
+    [[nodiscard]] bool has_saved(const wire::StreamId& stream, std::uint64_t version) const {
+        const Progress* const progress = find_value(progress_, stream);
+        return progress != nullptr && progress->saved && progress->saved->version >= version;
+    }
 
 private:
     /// What of a stream's state is meant, so that a change shows.

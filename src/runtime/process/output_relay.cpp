@@ -1,6 +1,5 @@
 #include "runtime/process/output_relay.hpp"
 
-#include <algorithm>
 #include <array>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <utility>
@@ -17,7 +16,7 @@ struct OutputRelay::State : std::enable_shared_from_this<State> {
 
     /// One read empties a pipe of the default size.
     void take() {
-        constexpr std::size_t kTailBytes = 1024;
+        constexpr std::size_t kLineBytes = 1024;
         if (!pipe.is_open()) return;
         std::array<char, std::size_t{64} * 1024> buffer;
         boost::system::error_code failure;
@@ -26,8 +25,14 @@ struct OutputRelay::State : std::enable_shared_from_this<State> {
         if (failure && failure != boost::asio::error::would_block) pipe.close();
         if (output.empty()) return;
         sink(output);
-        tail += output;
-        tail.erase(0, tail.size() - std::min(tail.size(), kTailBytes));
+        for (const char letter : output) {
+            if (letter == '\n' || letter == '\r') {
+                if (!trim(line).empty()) last_whole_line = line;
+                line.clear();
+            } else if (line.size() < kLineBytes) {
+                line += letter;
+            }
+        }
     }
     void wait() {
         if (!pipe.is_open()) return;
@@ -40,7 +45,8 @@ struct OutputRelay::State : std::enable_shared_from_this<State> {
 
     boost::asio::posix::stream_descriptor pipe;
     Sink sink;
-    std::string tail;
+    std::string line;  ///< It has no end yet.
+    std::string last_whole_line;
 };
 
 OutputRelay::OutputRelay(Loop& loop, FileDescriptor pipe, Sink sink)
@@ -50,8 +56,7 @@ OutputRelay::OutputRelay(Loop& loop, FileDescriptor pipe, Sink sink)
 
 std::string OutputRelay::last_line() {
     state_->take();
-    const std::string_view text = trim(state_->tail, " \t\r\n");
-    return std::string(text.substr(text.find_last_of("\r\n") + 1));
+    return std::string(trim(trim(state_->line).empty() ? state_->last_whole_line : state_->line));
 }
 
 }  // namespace grapevine::runtime

@@ -20,7 +20,7 @@ public:
     OutputRelay(Loop& loop, FileDescriptor pipe, Sink sink);
 
     /// Takes what the pipe has now, and returns the last line that is not blank. Of a line of over
-    /// a kilobyte, that is its end.
+    /// a kilobyte, that is its start.
     [[nodiscard]] std::string last_line();
 
 private:

@@ -290,7 +290,7 @@ TEST_F(FailingJobs, a_group_warns_within_90_seconds_and_pages_after_two_minutes_
 }
 
 TEST_F(FailingJobs, old_parked_jobs_and_four_bad_ones_on_a_quiet_night_page_nobody) {
-    const Texts warning{"warning has a job that keeps failing"};
+    const Texts warning{"warning has jobs that keep failing, for example"};
     const std::size_t worker =
         groups.hire(1, {.fails = [](JobNumber job, auto) { return job != 10; }});
     publish(10);
