@@ -143,7 +143,7 @@ class Sizes(Case):
         full.ok("wipe", "state:".ljust(64, "w"), "--operator-key", key)
 
     def fill_memory(self, full: Agent) -> Json:
-        """What no restart keeps. Returns the receipt of an event."""
+        """What no restart keeps, and a job. Returns the receipt of its event."""
         for instance, statuses in ((NATIVE_ID, []), ("reported", ["passing", "warning"] * 8)):
             for status in [*statuses, "critical"]:
                 for n in range(32):
@@ -155,6 +155,7 @@ class Sizes(Case):
         self.call(full, "PUT", "/conditions", {"reporter": text(1024), "conditions": [
             {"name": "container_engine_failing", "subject": text(1024, n), "text": text(1024),
              "cure": text(1024)} for n in range(32)]})
+        self.call(full, "PUT", f"/groups/{NAME}", {"topic": TOPIC})
         return self.call(full, "POST", "/events", {
             "topic": TOPIC, "payload": "p" * 2**20, "trace": True})
 
@@ -166,6 +167,7 @@ class Sizes(Case):
                 continue
             is_local = route.endswith("/local-services/{service}")
             path = route.format(**receipt, overlay=OVERLAY, member=HOST, name=NAME,
+                                group=NAME, job=receipt["id"],
                                 service=f"reported?host={HOST}" if is_local else SERVICE,
                                 key=quoted(text(256) if "/state/" in route else text(64, 0)))
             path += queries.get(route.rpartition("/")[2], "")
