@@ -45,10 +45,14 @@ std::string power_cut_on_bad_disks(std::uint64_t seed) {
     World& world = groups.world;
     if (!start_with_group(groups)) return kNoConvergence;
     for (int cut = 0; cut < 3; ++cut) {
-        publish_jobs(groups, 0, 60, 5000);
+        publish_jobs(groups, 0, 40, 5000);
         for (HostIndex host = 0; host < world.size(); ++host)
             world.disk_faults(host) = {.delay_max = 2s, .is_full = world.random().chance(0.5)};
-        publish_jobs(groups, 0, 80, 5000);
+        // Memory fills when one commit ends, while later jobs wait for the next.
+        for (int burst = 0; burst < 5; ++burst) {
+            world.run_for(between(world.random(), 0s, 1s));
+            publish_jobs(groups, 0, 20, 5000);
+        }
         world.run_for(between(world.random(), 0s, 4s));
         groups.cut_power(world.random().chance(0.5) ? Crash::torn : Crash::power);
         for (HostIndex host = 0; host < world.size(); ++host) world.disk_faults(host) = {};
@@ -117,6 +121,8 @@ std::string late_return(std::uint64_t seed) {
     const std::size_t worker = groups.hire(1, {.slots = 4});
     if (std::string finding = groups.finish(); !finding.empty()) return finding;
     groups.close(worker);
+    // New hosts would otherwise get the retained events, and then ask for their state.
+    world.run_for(6min);
     for (const HostIndex host : {1U, 2U}) {
         groups.stop(host, Crash::disk_lost);
         world.start(host);
