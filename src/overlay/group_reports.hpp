@@ -38,7 +38,7 @@ private:
     struct Failing {
         enum class Extent : std::uint8_t { one_job, some_jobs, all_jobs, parking_full };
         Extent extent = Extent::one_job;
-        /// It stays while its job is unfinished, because errors often differ in each attempt.
+        /// The example stays until its job is finished, because errors can differ in each attempt.
         wire::JobFailure example{};
     };
 

@@ -56,7 +56,7 @@ private:
     Outcome<Deletion> finish_jobs(const std::string& name, const control::JobSelection& jobs);
 
     const PumpContext& pump_;
-    std::list<Deletion> deletions_;  ///< They wait for the disk.
+    std::list<Deletion> deletions_;  ///< Deletions whose response waits for the disk.
 };
 
 }  // namespace grapevine::daemon

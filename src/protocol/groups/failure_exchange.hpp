@@ -65,7 +65,7 @@ private:
     const Ownership& ownership_;
     const JobCopies& copies_;
     Random random_;
-    std::map<std::pair<EventKey, MemberId>, Overdue> overdue_;  ///< Of other hosts.
+    std::map<std::pair<EventKey, MemberId>, Overdue> overdue_;  ///< Other hosts' copies.
 };
 
 }  // namespace grapevine::protocol

@@ -23,7 +23,7 @@ namespace grapevine::protocol {
 ///     Ownership        which host may move a job; a new owner first completes its `Takeover`
 ///     Dispatcher       places jobs on hosts, and assigns ours to workers
 ///     StateExchange    tells other members which jobs have begun and are finished
-///     FailureExchange  tells them why jobs have failed
+///     FailureExchange  exchanges the errors of failed jobs
 ///     JobCopies        gets the jobs themselves, from events, our disk and peers
 ///     JobWriter        stores and erases them
 ///     BacklogLimit     whether there is room for another one

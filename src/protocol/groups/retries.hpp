@@ -22,7 +22,7 @@ public:
         wire::StreamId stream;
         MemberId failed_host;
         WorkerId failed_worker{};  ///< Known only if it is ours.
-        MemberId overdue_host{};   ///< It still runs a copy of the job.
+        MemberId overdue_host{};   ///< The host that still runs a copy of the job.
         friend auto operator<=>(const Route&, const Route&) = default;
     };
     /// Returns false if the job has to wait.

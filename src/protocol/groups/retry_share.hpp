@@ -9,8 +9,8 @@ namespace grapevine::protocol {
 
 /// While new jobs wait, retries get at most half of the time of a group's slots.
 ///
-/// They may take half of the slots, rounded up. With an odd number that is too much, so the excess
-/// is a debt, which is paid by a time without retries. A single slot thus serves both in turn.
+/// Retries may take half of the slots, rounded up. With an odd number of slots, the excess is a
+/// debt, which is paid by a time without retries. A single slot thus serves both kinds in turn.
 class RetryShare {
 public:
     struct Usage {

@@ -45,7 +45,7 @@ struct OutputRelay::State : std::enable_shared_from_this<State> {
 
     boost::asio::posix::stream_descriptor pipe;
     Sink sink;
-    std::string line;  ///< It has no end yet.
+    std::string line;  ///< The line that is being read.
     std::string last_whole_line;
 };
 

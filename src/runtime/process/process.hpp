@@ -121,7 +121,7 @@ public:
     [[nodiscard]] int output_descriptor() const { return output_.value(); }
     /// Where its standard error is read, if that is a second pipe; else -1.
     [[nodiscard]] int error_descriptor() const { return error_.value(); }
-    /// The same pipe, which then outlives this object.
+    /// Gives the pipe of the standard error to the caller, so that it can outlive this object.
     [[nodiscard]] FileDescriptor take_error_pipe() { return std::move(error_); }
 
 private:
