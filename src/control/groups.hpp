@@ -81,8 +81,9 @@ struct JobView {
 struct JobList {
     std::vector<JobView> jobs{};
     std::uint64_t matching = 0;  ///< Also those beyond the limit.
-    std::uint64_t lacking =
-        0;  ///< Unfinished jobs whose payload this host does not have in memory.
+    /// Unfinished jobs whose payload this host does not have in memory.
+    std::uint64_t lacking = 0;
+    bool is_catching_up = false;  ///< There may be further jobs, which `lacking` does not count.
 };
 
 /// The jobs that a person retries or deletes.

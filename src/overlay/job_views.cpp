@@ -98,6 +98,7 @@ control::JobList list_jobs(const protocol::Node& node, Instant now,
     std::vector<KnownJob> found;
     for (const wire::GroupId id : groups) {
         const protocol::Group& group = *node.groups().all().at(id);
+        list.is_catching_up |= group.is_catching_up(now);
         for (const wire::StreamId& stream_id : group.streams().open_ids()) {
             const protocol::GroupStream& stream = group.streams().at(stream_id);
             const auto& copies = stream.state.jobs();

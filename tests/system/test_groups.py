@@ -222,3 +222,34 @@ def test_a_gossiperl_overlay_refuses_workers() -> None:
                               capture_output=True, timeout=PATIENCE)
         assert done.returncode != 0
         assert "gossiperl overlays do not support this" in done.stderr
+
+
+def test_a_waiting_job_is_deleted_behind_12000_other_events_and_not_behind_more() -> None:
+    with Overlay() as overlay:
+        host = overlay.add("a")
+        host.ok("declare", "order.*", "mailers")
+        headers = {"Content-Type": "application/octet-stream"}
+        for first in range(0, 12_002, 353):
+            batch = b"".join(entry("order.new", b"<%d>" % number) + entry("other", b"")
+                             for number in range(first, first + 353))
+            eventually(lambda body=batch: host.ask_overlay("POST", "/batches", body,
+                                                           headers=headers).status == 202)
+
+        def delete(number: int) -> int:
+            [job] = host.get(f"/groups/mailers/jobs?find=%3C{number}%3E")["jobs"]
+            return host.ask_overlay("POST", "/groups/mailers/deletions",
+                                    {"ids": [job["id"]]}).status
+
+        assert (delete(12_001), delete(12_000)) == (422, 200)
+
+
+def test_a_daemon_without_its_peers_does_not_claim_to_know_all_jobs() -> None:
+    with Overlay() as overlay:
+        publisher, other = overlay.add("a"), overlay.add("b")
+        publisher.ok("declare", "order.*", "mailers")
+        eventually(lambda: group(other))
+        publisher.stop(signal.SIGKILL)
+        other.restart()
+        assert other.get("/groups/mailers/jobs")["is_catching_up"]
+        refused = other.ask_overlay("POST", "/groups/mailers/deletions", {"all_parked": True})
+        assert refused.status == 503

@@ -89,6 +89,7 @@ test("a parked job is found with its error, tried again and deleted, and so are 
   await dialog.getByRole("button", { name: "Delete" }).click();
   await cat.waitFor({ state: "detached" });
 
+  await expect.poll(async () => (await alpha.ask<JobList>("GET", `${kThumbs}/jobs`)).is_catching_up).toBe(false);
   await page.getByLabel("Search").fill("dog");
   await page.getByText("1 job matches. The group has 2 parked jobs").waitFor();
   await page.getByRole("button", { name: "Delete all parked" }).click();

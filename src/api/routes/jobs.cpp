@@ -62,6 +62,7 @@ void add_fields(AnswerFields& to, const control::JobList& list) {
     to.add("lacking", list.lacking,
            {"Unfinished jobs that were not searched, because this host does not have them in "
             "memory."});
+    to.add("is_catching_up", list.is_catching_up, {"This daemon may not know all jobs yet."});
 }
 
 namespace {

@@ -9,7 +9,8 @@ namespace {
 
 /// A daemon that lacks jobs begins to fetch them within a round of a quarter of a second.
 constexpr std::chrono::milliseconds kJobFetchPause(600);
-constexpr int kJobListingsMax = 8;
+/// Longer than the five seconds in which a restarted daemon catches up.
+constexpr int kJobListingsMax = 12;
 
 std::string start_of_text(std::string text, std::size_t bytes_max) {
     shorten(text, bytes_max);
@@ -121,10 +122,13 @@ private:
                    });
         };
         json::value list = GV_TRY(remote.get(path(query)));
-        for (int count = 1; count < kJobListingsMax && count_gaps(list) > 0; ++count) {
+        for (int count = 1;
+             count < kJobListingsMax && (count_gaps(list) > 0 || truth_at(list, "is_catching_up"));
+             ++count) {
             std::this_thread::sleep_for(kJobFetchPause);
             const json::value earlier = std::exchange(list, GV_TRY(remote.get(path(query))));
-            if (count_gaps(list) >= count_gaps(earlier)) break;
+            if (!truth_at(earlier, "is_catching_up") && count_gaps(list) >= count_gaps(earlier))
+                break;
         }
         return list;
     }
@@ -135,9 +139,12 @@ private:
         if (*is_json) return {};
         const std::int64_t shown = std::ssize(items_at(found, "jobs"));
         const std::int64_t matching = number_at(found, "matching");
-        if (shown == 0)
+        if (truth_at(found, "is_catching_up")) {
+            console.err << "this daemon may not know all jobs yet; ask again\n";
+        } else if (shown == 0) {
             console.err << (*parked || !find->empty() ? "no job matches\n"
                                                       : "there is no unfinished job\n");
+        }
         if (matching > shown)
             console.err << fmt::format("these are {} of {}; see --limit and --find\n", shown,
                                        matching);

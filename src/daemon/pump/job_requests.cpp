@@ -11,6 +11,12 @@
 namespace grapevine::daemon {
 namespace {
 
+Refusal catching_up_refusal(const std::string& name) {
+    return {Refusal::Code::unavailable,
+            fmt::format("this daemon may not know all jobs of '{}' yet", name),
+            "try again in a few seconds", "group"};
+}
+
 std::unexpected<Refusal> refuse_unsaved_deletion() {
     return refuse(Refusal::Code::unknown_outcome,
                   "the jobs are deleted, but the disk has not stored that",
@@ -62,11 +68,7 @@ Refusal JobRequests::why_unknown(const std::string& name, const std::vector<wire
     const std::uint64_t sequence = job.sequence.value();
     for (const wire::GroupId each : ids) {
         const protocol::Group& group = *node().groups().all().at(each);
-        if (group.status(pump_.loop.now()).is_catching_up) {
-            return {Refusal::Code::unavailable,
-                    fmt::format("this daemon may not know all jobs of '{}' yet", name),
-                    "try again in a few seconds", "job"};
-        }
+        if (group.is_catching_up(pump_.loop.now())) return catching_up_refusal(name);
         const protocol::GroupStream* const stream = group.streams().find(job.stream);
         const auto hole = stream != nullptr ? stream->state.hole_from(sequence) : std::nullopt;
         if (!hole || hole->first != sequence) continue;
@@ -94,6 +96,8 @@ Outcome<std::vector<JobRequests::Target>> JobRequests::select(const std::string&
     }
     for (const wire::GroupId id : jobs.is_all_parked ? ids : std::vector<wire::GroupId>()) {
         const protocol::Group& group = *groups.at(id);
+        if (group.is_catching_up(pump_.loop.now()))
+            return std::unexpected(catching_up_refusal(name));
         for (const wire::StreamId& stream : group.streams().open_ids()) {
             for (const auto& [sequence, row] : group.streams().at(stream).state.rows()) {
                 if (protocol::is_parked(row) && !group.is_running(row))

@@ -161,10 +161,14 @@ bool Group::keeps_jobs() const {
     });
 }
 
+bool Group::is_catching_up(Instant now) const {
+    return now < std::max(informed_at_, context_.start.informed_at) || copies_.is_catching_up(now);
+}
+
 Group::Status Group::status(Instant now) const {
     Status status = history_;
     status.counters = dispatcher_.counters();
-    status.is_catching_up = now < informed_at_ || copies_.is_catching_up(now);
+    status.is_catching_up = is_catching_up(now);
     status.has_unreadable = copies_.has_unreadable();
     JobTally all;
     for (const wire::StreamId& id : streams_.open_ids()) {

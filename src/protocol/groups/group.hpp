@@ -109,6 +109,8 @@ public:
     }
     /// Whether this host is responsible for unfinished jobs, because it stores them.
     [[nodiscard]] bool keeps_jobs() const;
+    /// Whether other members may have jobs that this host does not know of.
+    [[nodiscard]] bool is_catching_up(Instant now) const;
     [[nodiscard]] Status status(Instant now) const;
 
 private:

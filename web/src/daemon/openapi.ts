@@ -1126,6 +1126,7 @@ export interface components {
             jobs: components["schemas"]["Job"][];
             matching: number;
             lacking: number;
+            is_catching_up: boolean;
         };
         JobSelection: {
             ids?: string[];

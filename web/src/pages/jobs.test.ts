@@ -34,9 +34,11 @@ test("a deletion names its job, or the number that the reader has seen", () => {
 
 test("the list counts the jobs beyond its limit, and those that were not searched", () => {
   const jobs = Array.from({ length: kJobsMax }, () => kLacked);
-  expect(summaryText({ jobs, matching: kJobsMax, lacking: 0 }, false)).toBe("100 unfinished jobs.");
-  expect(summaryText({ jobs, matching: kJobsMax + 1, lacking: 0 }, true))
+  expect(summaryText({ jobs, matching: kJobsMax, lacking: 0, is_catching_up: false }, false)).toBe("100 unfinished jobs.");
+  expect(summaryText({ jobs, matching: kJobsMax + 1, lacking: 0, is_catching_up: false }, true))
     .toBe("101 jobs match. 1 of them is not shown; a search narrows the list.");
-  expect(summaryText({ jobs: [], matching: 0, lacking: 2_000 }, true))
+  expect(summaryText({ jobs: [], matching: 0, lacking: 2_000, is_catching_up: false }, true))
     .toBe("0 jobs match. Not searched: 2,000 jobs that this host does not have in memory.");
+  expect(summaryText({ jobs: [], matching: 0, lacking: 0, is_catching_up: true }, false))
+    .toBe("0 unfinished jobs. This daemon may not know all jobs yet.");
 });

@@ -18,12 +18,13 @@ const kRefreshMs = 2_000;
 export const kJobsMax = 100;
 const kStates = ["", "parked", "running", "waiting"] as const;
 
-export function summaryText({ jobs, matching, lacking }: JobList, isFiltered: boolean): string {
+export function summaryText({ jobs, matching, lacking, is_catching_up }: JobList, isFiltered: boolean): string {
   const more = matching - jobs.length;
   return [
     isFiltered ? `${counted(matching, "job matches", "jobs match")}.` : `${counted(matching, "unfinished job")}.`,
     more > 0 && `${counted(more, "of them is", "of them are")} not shown; a search narrows the list.`,
     lacking > 0 && `Not searched: ${counted(lacking, "job")} that this host does not have in memory.`,
+    is_catching_up && "This daemon may not know all jobs yet.",
   ].filter((part) => part !== false).join(" ");
 }
 
