@@ -202,6 +202,16 @@ TEST_F(WorkerGroups, a_restarted_daemon_learns_the_jobs_and_how_long_they_have_h
     EXPECT_EQ(conditions(2), Texts{"group_without_workers warning"});
 }
 
+TEST_F(WorkerGroups, a_daemon_that_restarts_without_its_peers_catches_up_for_30_seconds) {
+    define();
+    for (HostIndex host = 0; host < 3; ++host) groups.stop(host);
+    world.start(2);
+    world.run_for(29s);
+    EXPECT_TRUE(view(2).is_catching_up);
+    world.run_for(2s);
+    EXPECT_FALSE(view(2).is_catching_up);
+}
+
 TEST_F(WorkerGroups, a_group_outlasts_a_restart_of_all_daemons_until_it_is_retired) {
     define();
     for (HostIndex host = 0; host < 3; ++host) world.kill(host, Crash::process);
